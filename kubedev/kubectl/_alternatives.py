@@ -3,6 +3,7 @@
 _APPLY = "Write a manifest in a cell that starts with %%kubectl apply -f -"
 _NO_NETWORK = "The simulated pods have no network. To look at one, use kubectl logs or kubectl exec."
 _NO_FILES = "The simulated containers have no files or shell. Use kubectl logs, exec or describe."
+_WATCH = "The simulated clock stands still between commands. Use kubectl wait, or cluster.advance(seconds)."
 _EDIT = "Use kubectl edit or kubectl patch."
 
 INSTEAD_OF_COMMAND = {
@@ -22,21 +23,24 @@ INSTEAD_OF_COMMAND = {
     "kustomize": "Run kustomize outside the notebook, and pass its output to kubectl apply -f FILE.",
     "port-forward": _NO_NETWORK,
     "proxy": "Use kubectl get TYPE -o json to see what the API server would return.",
-    "replace": "Use kubectl apply, and add --force to delete the object and create it again.",
+    "replace": "Use kubectl edit or kubectl apply. To start afresh, delete the object and then create it again.",
     "rollout pause": """Use kubectl patch deployment NAME -p '{"spec": {"paused": true}}'.""",
     "rollout resume": """Use kubectl patch deployment NAME -p '{"spec": {"paused": false}}'.""",
     "run": f"{_APPLY}, with kind: Pod.",
     **dict.fromkeys(("set env", "set resources", "set selector", "set serviceaccount"), _EDIT),
     "top": "There is no metrics server. Use kubectl describe node to see what pods have requested, "
     "or kubectl exec POD -- nvidia-smi to see GPU memory use.",
+    "watch": _WATCH,
 }
 
-_WATCH = "The simulated clock stands still between commands. Use kubectl wait, or cluster.advance(seconds)."
 INSTEAD_OF_FLAG = {
-    **dict.fromkeys(("--watch", "-w"), _WATCH),
+    **dict.fromkeys(("--watch", "-w", "--watch-only"), _WATCH),
+    **dict.fromkeys(("--kustomize", "-k"), INSTEAD_OF_COMMAND["kustomize"]),
     **dict.fromkeys(("--since", "--since-time"), "Use --tail to see the last lines."),
     **dict.fromkeys(("--image", "--from-literal", "--from-file", "--from"), _APPLY),
     "--dry-run": "Run the command for real. You can rewind the cluster afterward with cluster.seek(step).",
     "--kubeconfig": "This kubectl only talks to simulated clusters. See %kubectl config get-contexts.",
+    "--list": "Use kubectl get TYPE NAME --show-labels.",
+    "--timestamps": "To see when things happened, use kubectl events or kubectl describe pod.",
     "--subresource": "Only the kubelets and the controllers can change an object's status here.",
 }

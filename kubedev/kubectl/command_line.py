@@ -82,6 +82,8 @@ def split_pipeline(command: str) -> list[list[str]]:
             if plain == "|":
                 stages.append(words := [])
         elif part["double"] is not None:
+            if expansion := SHELL_EXPANSION.search(re.sub(r"\\.", " ", part["double"])):
+                raise _shell_syntax_error(expansion[0][0])
             word = (word or "") + re.sub(r'\\(["\\$`])', r"\1", part["double"])
         else:
             word = (word or "") + part[part.lastgroup or 0]
@@ -93,7 +95,7 @@ def split_pipeline(command: str) -> list[list[str]]:
 
 def _shell_syntax_error(character: str) -> KubectlError:
     if character in "$`":
-        hint = 'To use a Python variable, write cluster.kubectl(f"get pod {name}").'
+        hint = 'To use a Python variable, write cluster.kubectl(f"get pod {name}"). Single quotes keep a $ as it is.'
     elif character == "<":
         hint = "Put the manifest in a cell that starts with %%kubectl apply -f -"
     elif character in "&;":
@@ -190,7 +192,7 @@ def parse_flags(verb: str, words: Sequence[str], allowed: Collection[str]) -> Ar
             raise KubectlError(f"error: flag needs an argument: {flag_text}")
         if value is None:
             value = "true" if name in BOOLEAN_FLAGS else unread.pop(0)
-        parsed.flags.setdefault(name, []).append(value)
+        parsed.flags.setdefault(name, []).append(value.strip() if name == "selector" else value)
     return parsed
 
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from kubedev.cluster.simulation import ClusterError
 from kubedev.console import escape_control_chars
-from kubedev.kubectl._alternatives import INSTEAD_OF_COMMAND
+from kubedev.kubectl._alternatives import INSTEAD_OF_COMMAND, INSTEAD_OF_FLAG
 from kubedev.kubectl._pipes import build_pipe
 from kubedev.kubectl.client import Client, Cluster
 from kubedev.kubectl.command_line import Arguments, describe_flags, parse_flags, split_pipeline, take_context
@@ -157,6 +157,12 @@ def _execute(cluster: Cluster, words: list[str], stdin: str) -> str:
         usages = {name: entry.usage for name, entry in COMMANDS.items()} | {"config": CONFIG_USAGE}
         names = (name for name in usages if verb not in GROUPS or name.startswith(verb))
         return "".join(f"kubectl {name} {usages[name]}".rstrip() + "\n" for name in names)
+    if verb.startswith("-"):
+        flag = verb.partition("=")[0]
+        raise KubectlError(
+            f"error: kubedev's kubectl doesn't support the flag {flag} before the command",
+            INSTEAD_OF_FLAG.get(flag, "Write the command first, as in kubectl get pods -A."),
+        )
     if verb not in COMMANDS:
         raise KubectlError(
             f'error: the command "{verb}" is not supported by kubedev\'s kubectl',

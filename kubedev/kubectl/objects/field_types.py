@@ -63,6 +63,7 @@ POD_SPEC: Schema = {
     "initContainers": [CONTAINER],
     "hostname": STRING,
     "readinessGates": [{"conditionType": STRING}],
+    "runtimeClassName": STRING,
     "securityContext": {},
     "terminationGracePeriodSeconds": lambda fields, key: fields.integer(key, bits=64),
     "volumes": [{"*": {}, "name": STRING, "downwardAPI": {"items": [FIELD_SOURCES]}}],

@@ -9,38 +9,31 @@ from copy import deepcopy
 from dataclasses import replace
 from typing import Any
 
-from kubedev.api.field_reader import Fields
 from kubedev.api.objects import Pod
 from kubedev.api.parsing.decode_object import object_notes
-from kubedev.api.parsing.workload_fields import unknown_workload_fields
 from kubedev.api.parsing.yaml_reader import YAMLError, parse_document
-from kubedev.api.types.cluster_objects import Workload
+from kubedev.api.types.cluster_objects import PodDisruptionBudget, Workload
 from kubedev.api.types.workloads import template_path
 from kubedev.cluster import events as e
 from kubedev.kubectl.client import Client
 from kubedev.kubectl.command_line import Arguments
-from kubedev.kubectl.errors import KubectlError, invalid_object
+from kubedev.kubectl.errors import KubectlError
 from kubedev.kubectl.objects.values import Json, dig, to_json_value
 from kubedev.kubectl.printers.formats import object_name, to_yaml
 from kubedev.kubectl.selection import offending_lines, read_path, select_targets
 from kubedev.kubectl.verbs import _patch_formats as formats
+from kubedev.kubectl.verbs._change_checks import check_change
+from kubedev.kubectl.verbs._last_applied import (
+    EDIT_COMMENT,
+    current_manifest,
+    last_applied,
+    with_last_applied,
+    writable,
+)
 from kubedev.kubectl.verbs.apply import ManifestEntry, carry_out_updates, check_document
 from kubedev.kubectl.verbs.updates import plan_update
 
 SCALABLE_KINDS = ("Deployment", "ReplicaSet", "ReplicationController", "StatefulSet")
-SERVER_METADATA = (
-    "creationTimestamp",
-    "deletionTimestamp",
-    "deletionGracePeriodSeconds",
-    "generation",
-    "uid",
-)
-FIELDS = {
-    "Namespace": "spec spec.finalizers",
-    "PodDisruptionBudget": "spec spec.selector spec.minAvailable spec.maxUnavailable spec.unhealthyPodEvictionPolicy",
-    "PriorityClass": "value globalDefault description preemptionPolicy",
-}
-"""The fields of some kinds in which `apply` doesn't look for misspellings."""
 PATCH_EXAMPLE = """Put the patch in single quotes, as in -p '{"spec": {"replicas": 2}}'."""
 
 
@@ -49,15 +42,9 @@ def save(client: Client, changes: Sequence[tuple[Json, Json]]) -> tuple[list[boo
 
     Return whether each object changed, and the warnings to print.
     """
-    entries = [_plan(client, _writable(before), _writable(after)) for before, after in changes]
+    entries = [_plan(client, writable(before), writable(after)) for before, after in changes]
     warnings = carry_out_updates(client, [entry for entry in entries if entry])
     return [entry is not None for entry in entries], "".join(f"Warning: {text}\n" for text in warnings)
-
-
-def _writable(obj: Json) -> Json:
-    """Return an object without the fields that only the cluster can set."""
-    metadata = {key: value for key, value in obj["metadata"].items() if key not in SERVER_METADATA}
-    return {key: value for key, value in {**obj, "metadata": metadata}.items() if key != "status"}
 
 
 def _plan(client: Client, before: Json, after: Json) -> ManifestEntry | None:
@@ -65,24 +52,27 @@ def _plan(client: Client, before: Json, after: Json) -> ManifestEntry | None:
     if formats.is_same(before, after):
         return None
     _check_editable(before)
-    _check_change(before, after)
+    if (
+        dig(before, "metadata.ownerReferences") != dig(after, "metadata.ownerReferences")
+        and after["kind"] == "Pod"
+    ):
+        raise KubectlError("error: kubedev can't change a pod's ownerReferences")
     live: Any = client.from_json(before)
-    # Store only what changed, so that the defaults don't look like part of the last applied manifest.
+    # Store only what changed, so that `edit` doesn't show all of the defaults.
     manifest = formats.merge_patch(to_json_value(live.manifest) or before, formats.difference(before, after))
     if after["kind"] == "Job":  # Its default for completions depends on parallelism, which may have changed.
         manifest = formats.merge_patch(manifest, {"spec": {"completions": dig(after, "spec.completions")}})
+    manifest = with_last_applied(manifest, last_applied(live))
+    document = manifest if isinstance(live, Workload | PodDisruptionBudget) else after
     try:
-        entry = check_document(
-            client, manifest if isinstance(live, Workload) else after, dig(before, "metadata.namespace", "")
-        )
+        entry = check_document(client, document, dig(before, "metadata.namespace", ""))
     except KubectlError as error:
         message = error.message.replace('error when creating "": ', "")
         raise KubectlError(message, *error.hints) from None
     assert entry.obj is not None
     known = set(object_notes(before, client.dra_enabled, client.state.gates))
     entry.warnings = [note for note in entry.warnings if note not in known]
-    if unknown := sorted(_unknown_fields(after) - _unknown_fields(before)):
-        raise KubectlError(f'error: unknown field "{unknown[0]}"')
+    check_change(before, after)
     if isinstance(live, Workload):
         entry.update = plan_update(client, live, entry.obj)
         return entry if client.to_json(entry.obj) != client.to_json(live) else None
@@ -96,36 +86,9 @@ def _plan(client: Client, before: Json, after: Json) -> ManifestEntry | None:
     return entry if entry.update.changed else None
 
 
-def _unknown_fields(obj: Json) -> set[str]:
-    """Return the misspelled fields that `apply` would accept, because a patch that has one achieves nothing."""
-    if obj["kind"] in FIELDS:
-        present = {*obj, *(f"spec.{key}" for key in dig(obj, "spec", ()))}
-        return present - {"apiVersion", "kind", "metadata", *FIELDS[obj["kind"]].split()}
-    is_workload = obj["kind"] in (*SCALABLE_KINDS, "DaemonSet", "Job", "CronJob")
-    return set(unknown_workload_fields(obj["kind"], Fields.of(obj).child("spec")) if is_workload else ())
-
-
 def _check_editable(obj: Json) -> None:
     if obj["kind"] == "Event":
         raise KubectlError("error: kubedev's kubectl can't change Events")
-
-
-def _check_change(before: Json, after: Json) -> None:
-    """Reject a change that kubedev can't make, or that adds a setting without removing the one that it excludes."""
-    kind, name = after["kind"], after["metadata"]["name"]
-    if kind == "Pod" and dig(before, "metadata.ownerReferences") != dig(after, "metadata.ownerReferences"):
-        raise KubectlError("error: kubedev can't change a pod's ownerReferences")
-    if (
-        dig(after, "spec.strategy.type") == "Recreate"
-        and dig(after, "spec.strategy.rollingUpdate") is not None
-    ):
-        problem = (
-            "spec.strategy.rollingUpdate: Forbidden: may not be specified when strategy `type` is 'Recreate'"
-        )
-        raise invalid_object(kind, name, [problem], 'Add "rollingUpdate": null next to "type" to remove it.')
-    if None not in (dig(after, "spec.minAvailable"), dig(after, "spec.maxUnavailable")):
-        problem = "spec: Invalid value: ...: minAvailable and maxUnavailable cannot be both set"
-        raise invalid_object(kind, name, [problem], "Set one of them to null to remove it.")
 
 
 def patch(client: Client, arguments: Arguments, stdin: str) -> str:
@@ -167,8 +130,7 @@ def _read_patch(arguments: Arguments, patch_type: str) -> Any:
 
 def _patched(item: Json, body: Any, patch_type: str) -> Json:
     if patch_type == "strategic":
-        keys = {**formats.MERGE_KEYS, "ports": "port"} if item["kind"] == "Service" else formats.MERGE_KEYS
-        result: Json = formats.strategic_patch(item, body, keys)
+        result: Json = formats.strategic_patch(item, body, formats.merge_keys_of(item["kind"]))
     else:
         result = (formats.json_patch if patch_type == "json" else formats.merge_patch)(item, body)
     for field in ("name", "namespace"):
@@ -242,14 +204,9 @@ def edit(client: Client, arguments: Arguments, stdin: str) -> str:
     manifests = []
     for item in select_targets(client, arguments, arguments.words, stdin):
         _check_editable(item)
-        manifest, comment = _writable(item), ""
-        if item["kind"] in ("Pod", "Node", "Namespace"):
-            commands = "kubectl label, taint or uncordon" if item["kind"] == "Node" else "kubectl label"
-            comment = f"# To remove something that a command added, use {commands} instead of this cell.\n"
-        elif applied := client.from_json(item).manifest:  # It is shorter, because it has no defaults.
-            namespace = {"metadata": {"namespace": dig(item, "metadata.namespace")}}
-            manifest = formats.merge_patch(_writable(to_json_value(applied)), namespace)
-        manifests.append(comment + to_yaml(manifest))
+        manifest = current_manifest(client, client.from_json(item))
+        namespace = {"metadata": {"namespace": dig(item, "metadata.namespace")}}
+        manifests.append(to_yaml(formats.merge_patch(manifest, namespace)))
     if not manifests:
         raise KubectlError("error: edit cancelled, no objects found")
-    return "---\n".join(manifests)
+    return f"{EDIT_COMMENT}\n" + "---\n".join(manifests)

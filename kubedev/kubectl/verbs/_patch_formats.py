@@ -26,6 +26,11 @@ MERGE_KEYS = {
 REJECTED = "The request is invalid: the server rejected our request due to an error in our request"
 
 
+def merge_keys_of(kind: str) -> dict[str, str]:
+    """Return `MERGE_KEYS` for one kind of object."""
+    return {**MERGE_KEYS, "ports": "port"} if kind == "Service" else MERGE_KEYS
+
+
 def merge_patch(original: Any, patch: Any) -> Any:
     """Apply a merge patch. It merges objects, replaces lists, and removes the fields that it sets to null."""
     if not isinstance(patch, dict):

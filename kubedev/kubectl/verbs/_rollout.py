@@ -20,9 +20,9 @@ from kubedev.kubectl.selection import select_targets
 from kubedev.kubectl.verbs._change import save
 from kubedev.kubectl.verbs._patch_formats import merge_patch
 from kubedev.kubectl.verbs._wait import GAVE_UP, LONGEST_WAIT, TIMED_OUT, current, read_timeout, watch
-from kubedev.kubectl.verbs.apply import RESTARTED_AT
 
 KINDS = ("Deployment", "DaemonSet", "StatefulSet")
+RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 
 
 def _targets(client: Client, arguments: Arguments, stdin: str, unsupported: str) -> list[Json]:

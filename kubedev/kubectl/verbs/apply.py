@@ -43,18 +43,22 @@ from kubedev.kubectl.client import Client
 from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError, invalid_object
 from kubedev.kubectl.objects.field_types import check_field_types
-from kubedev.kubectl.objects.values import Json, dig
+from kubedev.kubectl.objects.values import Json, dig, to_json_value
 from kubedev.kubectl.resources import BY_KIND
 from kubedev.kubectl.selection import ManifestFile, namespace_of, read_files
-from kubedev.kubectl.verbs._patch_formats import merge_patch
-from kubedev.kubectl.verbs._undone_patches import undone_patch_warnings
+from kubedev.kubectl.verbs import _last_applied as merging
+from kubedev.kubectl.verbs._change_checks import check_change
 from kubedev.kubectl.verbs.delete import delete_objects
 from kubedev.kubectl.verbs.updates import Update, plan_update
 
 __all__ = ["apply"]
 
 KINDS_BY_LOWERCASE = {kind.lower(): kind for kind in VERSIONS}
-RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
+NEVER_APPLIED = (
+    "resource {} is missing the kubectl.kubernetes.io/last-applied-configuration annotation which is required by "
+    "kubectl apply. kubectl apply should only be used on resources created declaratively by either kubectl create "
+    "--save-config or kubectl apply. The missing annotation will be patched automatically."
+)
 
 
 @dataclass
@@ -122,11 +126,13 @@ def _apply(client: Client, arguments: Arguments, stdin: str, verb: str) -> str:
         ]
         if verb == "create":
             _check_new(client, items)
-        items = [_with_restart_mark(client, arguments, item) for item in items]
+            for item in items:
+                if item.obj and not arguments.is_on("save-config"):
+                    item.document = merging.with_last_applied(item.document, {})
+        edited = {file.source for file in files if merging.EDIT_COMMENT in file.text}
+        items = [_plan(client, arguments, item, item.source in edited) for item in items]
         _check_size(items)
         _admit(client, items)
-        for item in items:
-            _plan(client, item, force=arguments.is_on("force"))
         new = [entry for entry in items if not entry.update and not entry.replaces]
         # A new pod has to see the changes that the same manifest makes to its ConfigMaps.
         config_maps = [entry for entry in items if new and entry.update and isinstance(entry.obj, ConfigMap)]
@@ -136,19 +142,6 @@ def _apply(client: Client, arguments: Arguments, stdin: str, verb: str) -> str:
         raise KubectlError(error.message, *error.hints, unapplied) from None
     notes += _update(client, items)
     return "".join(f"{line}\n" for line in _report(items, notes))
-
-
-def _with_restart_mark(client: Client, arguments: Arguments, item: ManifestEntry) -> ManifestEntry:
-    """Keep the mark that `rollout restart` left on a workload, because removing it would replace the pods again."""
-    if not isinstance(item.obj, Workload):
-        return item
-    live = client.find(BY_KIND[item.obj.kind], item.obj.namespace, item.obj.name)
-    path = "spec.template.metadata.annotations"
-    restarted_at = dig(live.manifest, path, {}).get(RESTARTED_AT) if isinstance(live, Workload) else None
-    if restarted_at is None or RESTARTED_AT in dig(item.document, path, {}):
-        return item
-    mark = {"spec": {"template": {"metadata": {"annotations": {RESTARTED_AT: restarted_at}}}}}
-    return _decode(client, arguments, item.source, merge_patch(item.document, mark))
 
 
 def _with_generated_names(files: Sequence[ManifestFile], client: Client) -> Iterator[ManifestFile]:
@@ -347,20 +340,41 @@ def _admit(client: Client, items: Sequence[ManifestEntry]) -> None:
             raise KubectlError(f"Error from server (Forbidden): {error_prefix}: {problem}") from None
 
 
-def _plan(client: Client, item: ManifestEntry, force: bool) -> None:
-    """Plan the update of an object that already exists. With `force`, a rejected update becomes a replacement."""
+def _plan(client: Client, arguments: Arguments, item: ManifestEntry, is_edit: bool) -> ManifestEntry:
+    """Plan the update of an object that already exists. With `--force`, a rejected update becomes a replacement."""
     if item.obj is None:
-        return
+        return item
     reference = reference_to(item.obj)
-    existing = client.find(BY_KIND[reference.kind], reference.namespace, reference.name)
+    live = client.find(BY_KIND[reference.kind], reference.namespace, reference.name)
+    if live is None:
+        return item
     try:
-        item.update = None if existing is None else plan_update(client, existing, item.obj)
+        if is_edit or merging.saved_copy(live) is not None:
+            return _plan_merge(client, item, live, is_edit)
+        return replace(item, update=plan_update(client, live, item.obj))
     except KubectlError:
-        if not force:
+        if not arguments.is_on("force"):
             raise
-        item.replaces = existing
-    if item.update and isinstance(existing, Workload) and isinstance(item.obj, Workload):
-        item.update.warnings += undone_patch_warnings(client, existing, item.obj)
+        return replace(item, replaces=live)
+
+
+def _plan_merge(client: Client, item: ManifestEntry, live: Object, is_edit: bool) -> ManifestEntry:
+    """Plan the update of an object that differs from its last applied manifest, or that will after this edit."""
+    last, current = merging.last_applied(live), merging.current_manifest(client, live)
+    new = to_json_value(item.document)
+    merged, applied = (new, last) if is_edit else (merging.three_way_merge(last, new, current), new)
+    if (merged, applied) == (current, last):
+        return replace(item, update=Update())
+    entry = _decode(client, Arguments(), item.source, merging.with_last_applied(merged, applied))
+    assert entry.obj is not None
+    check_change(merging.writable(current), merging.writable(merged))
+    if isinstance(live, merging.ChangedInPlace):
+        live = replace(live, manifest={**live.manifest, **current})
+    update = plan_update(client, live, entry.obj)
+    if not last and not is_edit:
+        update.warnings.append(NEVER_APPLIED.format(f"{BY_KIND[new['kind']].plural}/{live.name}"))
+    known = set(object_notes(current, client.dra_enabled, client.state.gates))
+    return replace(entry, update=update, warnings=[note for note in item.warnings if note not in known])
 
 
 def _create(client: Client, items: Sequence[ManifestEntry], files: Sequence[ManifestFile] = ()) -> list[str]:

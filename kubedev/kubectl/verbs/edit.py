@@ -8,15 +8,17 @@ from dataclasses import replace
 
 from kubedev.api.field_errors import invalid_each
 from kubedev.api.names import label_value_problems, qualified_name_problems
-from kubedev.api.objects import Node, Pod
+from kubedev.api.objects import Node
 from kubedev.api.selectors import Taint
-from kubedev.api.types.cluster_objects import Namespace
 from kubedev.cluster import events as e
 from kubedev.kubectl.client import Client
 from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError, invalid_object
-from kubedev.kubectl.resources import BY_KIND
-from kubedev.kubectl.selection import select
+from kubedev.kubectl.objects.values import Json, dig
+from kubedev.kubectl.printers.formats import object_name
+from kubedev.kubectl.selection import select, select_targets
+from kubedev.kubectl.verbs._change import save
+from kubedev.kubectl.verbs._last_applied import ChangedInPlace
 
 __all__ = ["cordon", "label", "taint", "uncordon"]
 
@@ -38,35 +40,32 @@ def label(client: Client, arguments: Arguments, _stdin: str) -> str:
 
     lines: list[str] = []
     events: list[e.Event] = []
-    for obj in _targets(client, arguments, targets, ("Pod", "Node", "Namespace")):
-        kind = type(obj).__name__
+    patches: list[tuple[Json, Json]] = []
+    for item in select_targets(client, arguments, targets, ""):
+        old = dig(item, "metadata.labels", {})
         for key, value in added.items():
-            if obj.labels.get(key, value) != value and not arguments.is_on("overwrite"):
+            if old.get(key, value) != value and not arguments.is_on("overwrite"):
                 raise KubectlError(
-                    f"error: '{key}' already has a value ({obj.labels[key]}), and --overwrite is false"
+                    f"error: '{key}' already has a value ({old[key]}), and --overwrite is false"
                 )
             if problems := [
                 str(problem) for problem in invalid_each("metadata.labels", key, qualified_name_problems(key))
             ]:
-                raise invalid_object(kind, obj.name, problems)
-        labels = {key: value for key, value in {**obj.labels, **added}.items() if key not in removed}
-        lines += [f'label "{key}" not found.' for key in sorted(removed - obj.labels.keys())]
-        result = (
-            "not labeled"
-            if labels == obj.labels
-            else "unlabeled"
-            if len(labels) < len(obj.labels)
-            else "labeled"
-        )
-        lines.append(f"{kind.lower()}/{obj.name} {result}")
-        if labels != obj.labels:
-            use_patch = isinstance(obj, Node) and not removed
-            events.append(
-                e.NodePatched(obj.name, labels=added)
-                if use_patch
-                else e.ObjectApplied(replace(obj, labels=labels))
-            )
-    return _apply_and_report(client, events, lines)
+                raise invalid_object(item["kind"], item["metadata"]["name"], problems)
+        labels = {key: value for key, value in {**old, **added}.items() if key not in removed}
+        lines += [f'label "{key}" not found.' for key in sorted(removed - old.keys())]
+        result = "not labeled" if labels == old else "unlabeled" if len(labels) < len(old) else "labeled"
+        lines.append(f"{object_name(item)} {result}")
+        if labels == old:
+            continue
+        if item["kind"] == "Event" or not isinstance(obj := client.from_json(item), ChangedInPlace):
+            patches.append((item, {**item, "metadata": {**item["metadata"], "labels": labels}}))
+        elif isinstance(obj, Node) and not removed:
+            events.append(e.NodePatched(obj.name, labels=added))
+        else:
+            events.append(e.ObjectApplied(replace(obj, labels=labels)))
+    warnings = save(client, patches)[1]
+    return warnings + _apply_and_report(client, events, lines)
 
 
 def taint(client: Client, arguments: Arguments, _stdin: str) -> str:
@@ -90,8 +89,7 @@ def taint(client: Client, arguments: Arguments, _stdin: str) -> str:
 
     lines: list[str] = []
     events: list[e.Event] = []
-    for node in _targets(client, arguments, targets, ("Node",)):
-        assert isinstance(node, Node)
+    for node in _nodes(client, arguments, targets):
         existing = [spec.key for spec in added if any(_matches(spec, old) for old in node.taints)]
         if existing and not arguments.is_on("overwrite"):
             raise KubectlError(
@@ -150,8 +148,7 @@ def _set_unschedulable(client: Client, arguments: Arguments, unschedulable: bool
     words = [word if "/" in word else f"node/{word}" for word in arguments.words] or ["nodes"]
     lines: list[str] = []
     events: list[e.Event] = []
-    for node in _targets(client, arguments, words, ("Node",)):
-        assert isinstance(node, Node)
+    for node in _nodes(client, arguments, words):
         is_unchanged = node.unschedulable == unschedulable
         lines.append(f"node/{node.name} {'already ' if is_unchanged else ''}{verb}ed")
         events += [] if is_unchanged else [e.NodePatched(node.name, unschedulable=unschedulable)]
@@ -176,21 +173,13 @@ def _split_targets_and_changes(
     return words[:first], words[first:]
 
 
-def _targets(
-    client: Client, arguments: Arguments, words: Sequence[str], kinds: Sequence[str]
-) -> list[Pod | Node | Namespace]:
-    """Return the objects to change. Raises KubectlError if one is missing, or if its kind isn't in `kinds`."""
-    selection = select(client, arguments, words)
-    for resource in selection.resources:
-        if resource.kind not in kinds:
-            supported = ", ".join(BY_KIND[kind].plural for kind in kinds)
-            raise KubectlError(
-                f"error: this command doesn't support {resource.plural}", f"It works on {supported}."
-            )
-    if not (selection.by_name or arguments.is_on("all") or arguments.value("selector")):
-        raise KubectlError("error: resource(s) were provided, but no name was specified")
-    selection.raise_if_missing("")
-    return [obj for obj in map(client.from_json, selection.items) if isinstance(obj, Pod | Node | Namespace)]
+def _nodes(client: Client, arguments: Arguments, words: Sequence[str]) -> list[Node]:
+    """Return the nodes to change. Raises KubectlError if one is missing, or if `words` name another type."""
+    for resource in select(client, arguments, words).resources:
+        if resource.kind != "Node":
+            raise KubectlError(f"error: this command doesn't support {resource.plural}", "It works on nodes.")
+    objects = map(client.from_json, select_targets(client, arguments, words, ""))
+    return [obj for obj in objects if isinstance(obj, Node)]
 
 
 def _apply_and_report(client: Client, events: Sequence[e.Event], lines: Sequence[str]) -> str:

@@ -2,7 +2,8 @@
 
 Like `kubectl apply`, this module compares three versions: the manifest that was applied last time, the new manifest,
 and the live object (the object as it is in the cluster now). As a result, a label that was added with `kubectl label`
-is kept, and a label that was removed from the manifest is deleted.
+is kept, and a label that was removed from the manifest is deleted. If an object has been patched, `_last_applied`
+merges the patched fields into the new manifest first.
 """
 
 import difflib

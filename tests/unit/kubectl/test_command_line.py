@@ -47,7 +47,10 @@ def test_words_are_split_as_in_a_shell(command):
         ("delete pod trainer --grace-period=soon", "soon"),
         ("apply -f https://example.com/pod.yaml", "download"),
         ("describe storageclass local", "storageclasses"),
-        ("label deploy web a=b", "deployments"),
+        ("taint deploy web a=b:NoSchedule", "deployments"),
+        ("-A get pods", "flag -A"),
+        ('get pods -o "jsonpath=$FIELDS"', "$"),
+        ("delete pods -l ' '", "no name"),
         ("events trainer", "trainer"),
     ],
 )

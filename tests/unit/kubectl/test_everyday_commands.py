@@ -133,6 +133,25 @@ def test_a_patched_quota_lets_more_pods_run(managed):
         "patch node gpu-node-1 -p 'spec: {taints: [{key: a, effect: Sometimes}]}'",
         "patch pdb web -p 'spec: {maxUnavailable: 1}'",
         "patch pdb web -p 'spec: {minAvailabel: 0}'",
+        "patch pdb web -p 'spec: {minAvailable: half}'",
+        "patch pdb web -p 'spec: {minAvailable: -1}'",
+        "patch deploy web -p 'replicas: 2'",
+        "patch deploy web -p 'metadata: {lables: {a: b}}'",
+        "patch deploy web -p 'metadata: {labels: {a: b c}}'",
+        "patch deploy web -p 'metadata: {annotations: {a b: c}}'",
+        "patch deploy web -p 'spec: {strategy: {type: Recreate}}'",
+        *(
+            f"patch deploy web -p 'spec: {{template: {{spec: {pod_spec}}}}}'"
+            for pod_spec in (
+                "{runtimeClassName: 5}",
+                "{runtimeClassName: NVIDIA}",
+                "{volumes: [{name: a, hostPath: {pth: /data}}]}",
+                "{volumes: [{name: a, hostPath: {path: /data}, emptyDir: {}}]}",
+                "{containers: [{name: main, imagePullPolicy: always}]}",
+                "{containers: [{name: main, volumeMounts: [{name: a, mountPath: /data}]}]}",
+            )
+        ),
+        "label deploy/web pod/bare 'a b=c'",
         "scale deploy/web pod/bare --replicas 3",
         "scale deploy web --replicas 1000000",
         "set image deploy/web main=app:2 other=app:2",
@@ -247,38 +266,6 @@ def test_applying_the_same_manifest_after_a_restart_keeps_the_pods(either, kind)
 
 RUNTIME_CLASS = manifest("node.k8s.io/v1", "RuntimeClass", {"name": "nvidia"}, handler="nvidia")
 USE_NVIDIA = """-p '{"spec": {"template": {"spec": {"runtimeClassName": "nvidia"}}}}'"""
-
-
-@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet"])
-def test_apply_warns_when_it_removes_a_patched_field(either, kind):
-    apply(either, RUNTIME_CLASS + workload(kind, "web", minReadySeconds=0))
-    either.kubectl(f"patch {kind} web {USE_NVIDIA}")
-    either.advance(1)
-    output = "\n".join(apply(either, workload(kind, "web")))
-    assert "spec.template.spec.runtimeClassName" in output
-    assert "minReadySeconds" not in output  # Real kubectl removes it too, because the last manifest had it.
-    assert len(apply(either, workload(kind, "web"))) == 1
-
-
-def test_the_warning_skips_defaults_and_survives_rewinding(managed):
-    apply(managed, workload("Deployment", "web"))
-    container = '{"name": "main", "env": [{"name": "MODE", "value": "fast"}]}'
-    managed.kubectl(f"patch deployment web -p 'spec: {{template: {{spec: {{containers: [{container}]}}}}}}'")
-    patched = managed.position
-    warning = apply(managed, workload("Deployment", "web"))[0]
-    assert "containers.main.env" in warning
-    assert "imagePullPolicy" not in warning
-    managed.kubectl("scale deployment web --replicas=2")
-    managed.seek(patched)
-    managed.go_live()
-    assert apply(managed, workload("Deployment", "web"))[0] == warning
-
-
-def test_apply_only_warns_about_replicas_that_the_manifest_leaves_out(managed):
-    apply(managed, workload("Deployment", "web") + workload("Deployment", "api", replicas=1))
-    managed.kubectl("scale deployment --all --replicas=2")
-    assert len(apply(managed, workload("Deployment", "api", replicas=1))) == 1
-    assert "spec.replicas" in apply(managed, workload("Deployment", "web"))[0]
 
 
 @pytest.mark.parametrize(("kind", "stored_as"), [("Deployment", "ReplicaSet"), ("DaemonSet", "DaemonSet")])
