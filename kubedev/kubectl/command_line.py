@@ -82,8 +82,6 @@ def split_pipeline(command: str) -> list[list[str]]:
             if plain == "|":
                 stages.append(words := [])
         elif part["double"] is not None:
-            if expansion := SHELL_EXPANSION.search(re.sub(r"\\.", " ", part["double"])):
-                raise _shell_syntax_error(expansion[0][0])
             word = (word or "") + re.sub(r'\\(["\\$`])', r"\1", part["double"])
         else:
             word = (word or "") + part[part.lastgroup or 0]
@@ -95,7 +93,7 @@ def split_pipeline(command: str) -> list[list[str]]:
 
 def _shell_syntax_error(character: str) -> KubectlError:
     if character in "$`":
-        hint = 'To use a Python variable, write cluster.kubectl(f"get pod {name}"). Single quotes keep a $ as it is.'
+        hint = 'To use a Python variable, write cluster.kubectl(f"get pod {name}"). Quotes keep a $ as it is.'
     elif character == "<":
         hint = "Put the manifest in a cell that starts with %%kubectl apply -f -"
     elif character in "&;":

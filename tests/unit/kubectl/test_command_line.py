@@ -49,7 +49,6 @@ def test_words_are_split_as_in_a_shell(command):
         ("describe storageclass local", "storageclasses"),
         ("taint deploy web a=b:NoSchedule", "deployments"),
         ("-A get pods", "flag -A"),
-        ('get pods -o "jsonpath=$FIELDS"', "$"),
         ("delete pods -l ' '", "no name"),
         ("events trainer", "trainer"),
     ],
