@@ -15,9 +15,9 @@ from kubedev.console import Parser, escape_control_chars, is_terminal, json_line
 from kubedev.scheduler.preemption.preemption import Preemption
 from kubedev.tools.dump.select_pods import pods_in_manifests
 from kubedev.tools.dump.sources import DumpError, Progress
+from kubedev.tools.why._preemption import victims_to_json
 from kubedev.tools.why.amounts import format_amount
 from kubedev.tools.why.certainty import caveat_lines, warning_lines
-from kubedev.tools.why.json_values import victims_to_json
 from kubedev.tools.why.options import (
     DUMP_HELP,
     NO_NODES,

@@ -88,7 +88,7 @@ class Inventory:
                 "cover only part of the cluster. Create the dump again, and run `kubectl get` with `pods` and -A.",
                 fits,
             )
-        elif self._dump.nodes and not self._dump.pod_documents:
+        elif self._dump.objects.get("Node") and not self._dump.pod_documents:
             sentence = "The dump has no pods, so kubedev assumed that every node is empty."
             yield Gap(sentence, fits and self._has_real_kubelets)
         elif self._only_namespace:

@@ -16,7 +16,7 @@ from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.dump.select_pods import differ_only_in_name
-from kubedev.tools.why.remedies.search import preemption_of
+from kubedev.tools.why._preemption import preemption_of
 
 MANAGED_VERSION = re.compile(r"-(gke|eks)\b")
 AKS_LABEL_PREFIX = "kubernetes.azure.com/"

@@ -4,12 +4,10 @@ The keys are a public format, which labs/docs/why-json.md describes. They can't 
 names of the fields that they come from.
 """
 
-from collections.abc import Iterable
 from typing import Any
 
-from kubedev.api.objects import Pod
 from kubedev.core.fits import InsufficientResource
-from kubedev.scheduler.queue.queued_pod import key_of
+from kubedev.tools.why._preemption import victims_to_json
 from kubedev.tools.why.amounts import describe_insufficient_resource
 from kubedev.tools.why.findings import Finding
 from kubedev.tools.why.kubelet_rejections import Rejection, ResourceUsage
@@ -75,11 +73,6 @@ def remedy_to_json(remedy: Remedy) -> Values:
         "wakes": remedy.requeues_pod,
         "why": remedy.requeue_reason,
     }
-
-
-def victims_to_json(pods: Iterable[Pod]) -> list[Values]:
-    """List the names and priorities of the pods that would be evicted."""
-    return [{"pod": key_of(one), "priority": one.priority or 0} for one in pods]
 
 
 def rejection_to_json(rejection: Rejection) -> Values:

@@ -17,11 +17,11 @@ from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.dump.select_pods import differ_only_in_name
+from kubedev.tools.why._preemption import preemption_of
 from kubedev.tools.why._replicas import Ranking
 from kubedev.tools.why.amounts import amounts_by_name
 from kubedev.tools.why.certainty import Caveats, Verdict, collect_caveats
 from kubedev.tools.why.overflow import describe_overflows
-from kubedev.tools.why.remedies.search import preemption_of
 
 __all__ = ["Placement", "place", "place_with_caveats"]
 

@@ -18,6 +18,7 @@ from kubedev.scheduler.cache.snapshot import priority_of
 from kubedev.scheduler.cycle import Decision, Outcome
 from kubedev.scheduler.preemption.preemption import Preemption
 from kubedev.tools.dump.scheduler_view import SchedulerView
+from kubedev.tools.why._preemption import preemption_of
 from kubedev.tools.why.rejection_groups import Group, group_rejected_nodes
 from kubedev.tools.why.remedies.candidates import propose_changes
 from kubedev.tools.why.remedies.change import ADD_NODE_KIND, ProposedChange, edit_pod, remove_pods
@@ -226,9 +227,3 @@ def build_remedy(start: Attempt, decision: Decision, attempt: Attempt) -> Remedy
         return Remedy(attempt.changes, attempt.node, True, "A new pod is queued immediately.", victims)
     requeued, reason = would_requeue(start.view.framework(start.pod), decision, start.pod, attempt.events)
     return Remedy(attempt.changes, attempt.node, requeued, reason, victims)
-
-
-def preemption_of(decision: Decision) -> Preemption | None:
-    """Return the DefaultPreemption plugin's result, or None if it didn't run."""
-    plugin_results = decision.post_filter.accounts if decision.post_filter else ()
-    return next((one for one in plugin_results if isinstance(one, Preemption)), None)
