@@ -19,41 +19,46 @@ else:
 
     def replace(value, /, **changes):
         """Return a copy of a dataclass instance with some fields changed. Raises TypeError for an unknown field."""
-        return _replacer_of(type(value))(value, **changes)
+        return _replacer_of(type(value))(value, changes)
 
 
 @cache
 def _replacer_of(cls: type) -> Callable[..., Any]:
     """Generate the function that implements `replace` for one dataclass.
 
-    The function has a separate parameter and expression for each field, because that is faster than a loop. If the
-    class has slots and its constructor doesn't check or compute anything, the function skips the constructor. Setting
-    the fields of a frozen object is slow, so it fills in an instance of a mutable subclass and then changes its class.
+    The function has a separate expression for each field, because that is faster than a loop. If the class has slots
+    and its constructor doesn't check or compute anything, the function skips the constructor. Setting the fields of a
+    frozen object is slow, so it fills in an instance of a mutable subclass and then changes its class.
     """
     if any(field.kw_only for field in fields(cls)):
         raise TypeError(f"{cls.__name__} has keyword-only fields, so use dataclasses.replace for it")
     names = [field.name for field in fields(cls) if field.init]
-    expressions = {name: f"_old.{name} if {name} is _same else {name}" for name in names}
-    scope: dict[str, Any] = {"_cls": cls, "_same": object(), "_new": object.__new__, "_reject": _reject_field}
+    scope: dict[str, Any] = {"cls": cls, "names": frozenset(names), "new": object.__new__, "reject": _reject}
     if (
         hasattr(cls, "__post_init__")
         or len(names) < len(fields(cls))
         or not all(ismemberdescriptor(getattr(cls, name, None)) for name in names)
     ):
-        lines = [f"return _cls({', '.join(expressions.values())})"]
+        arguments = (f"changes.get({name!r}, old.{name})" for name in names)
+        lines = [f"return cls({', '.join(arguments)})"]
     else:
         mutable = {"__slots__": (), "__setattr__": object.__setattr__, "__delattr__": object.__delattr__}
-        scope["_mutable"] = type(cls.__name__, (cls,), mutable)
-        assignments = (f"_made.{name} = {expression}" for name, expression in expressions.items())
-        lines = ["_made = _new(_mutable)", *assignments, "_made.__class__ = _cls", "return _made"]
-    header = f"def replacer(_old, /, {''.join(f'{name}=_same, ' for name in names)}**_unknown):"
-    exec("\n    ".join([header, "if _unknown: _reject(_cls, *_unknown)", *lines]), scope)
+        scope["mutable"] = type(cls.__name__, (cls,), mutable)
+        lines = [
+            "made = new(mutable)",
+            *(f"made.{name} = old.{name}" for name in names),
+            "for name in changes: setattr(made, name, changes[name])",
+            "made.__class__ = cls",
+            "return made",
+        ]
+    check = "if not names.issuperset(changes): reject(cls, changes.keys() - names)"
+    exec("\n    ".join(["def replacer(old, changes):", check, *lines]), scope)
     replacer: Callable[..., Any] = scope["replacer"]
     return replacer
 
 
-def _reject_field(cls: type, name: str, *_: str) -> None:
-    raise TypeError(f"{cls.__name__} has no field {name!r}")
+def _reject(cls: type, unknown: set[str]) -> None:
+    raise TypeError(f"{cls.__name__} has no field {min(unknown)!r}")
 
 
 K = TypeVar("K")

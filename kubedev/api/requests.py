@@ -245,13 +245,15 @@ class Resource:
     @classmethod
     def of(cls, quantities: ResourceList) -> Self:
         """Convert a resource list, rounding each quantity up. Go: `NewResource`."""
-        return cls().add(quantities)
+        amounts = to_integer_resource(quantities)
+        pods = quantities[PODS].value() if PODS in quantities else 0
+        return cls(
+            amounts.milli_cpu, amounts.memory, amounts.ephemeral_storage, pods, amounts.scalar_resources
+        )
 
     def add(self, quantities: ResourceList) -> Self:
         """Add a resource list, ignoring names that are neither built-in nor scalar resources. Go: `Add`."""
-        other = to_integer_resource(quantities)
-        pods = quantities[PODS].value() if PODS in quantities else 0
-        return self.plus(replace(other, allowed_pod_number=pods))
+        return self.plus(Resource.of(quantities))
 
     def set_max(self, quantities: ResourceList, plain: bool = False) -> Self:
         """Return the larger amount of each resource, never below 0. The pod count is left unchanged.
@@ -299,8 +301,8 @@ class Resource:
 def sum_resources(resources: Sequence[Resource]) -> Resource:
     """Add up many Resources at once. The result is the same as repeated `plus`, even on int64 overflow."""
     scalars: dict[str, int] = {}
-    for resource in resources:
-        for name, number in resource.scalar_resources.items():
+    for amounts in [resource.scalar_resources for resource in resources if resource.scalar_resources]:
+        for name, number in amounts.items():
             scalars[name] = scalars.get(name, 0) + number
     return Resource(
         wrap_int64(sum([resource.milli_cpu for resource in resources])),

@@ -95,7 +95,7 @@ class History:
     @property
     def state(self) -> ClusterState:
         """The newest state."""
-        return self._entries[-1].state
+        return self._window[1][-1].state
 
     def append(self, event: Event) -> ClusterState:
         """Apply an event to the newest state, and record and return the result."""

@@ -81,7 +81,8 @@ class Simulation:
         self.history = history or History()
         self._world = world
         self._loop: Loop[Event | None] = Loop(self._apply_with_follow_ups, "kubedev cluster")
-        self._changed = threading.Condition()
+        self._lock = threading.RLock()
+        self._changed = threading.Condition(self._lock)
         self._unfinished_events = 0
         self._custom_waits = 0  # The number of `wait` calls with a custom condition.
         self._error: BaseException | None = None
@@ -134,7 +135,7 @@ class Simulation:
         def done() -> bool:
             return self._error is not None or (until or self._idle)(self.state)
 
-        with self._changed:
+        with self._lock:
             self._custom_waits += until is not None
             try:
                 last_length = -1
@@ -195,7 +196,7 @@ class Simulation:
             self._changed.notify_all()
 
     def _put(self, *events: Event | None) -> None:
-        with self._changed:
+        with self._lock:
             self._unfinished_events += len(events)
         for event in events:
             self._loop.put(event)
@@ -210,19 +211,19 @@ class Simulation:
                 self._apply(self.state.pending[0] if self.state.pending else ControllersTurn())
         except BaseException as error:  # `wait` raises it.
             self._error = error
-            with self._changed:
+            with self._lock:
                 self._changed.notify_all()
 
     def _apply_first(self, event: Event | None) -> None:
         """Apply an event ahead of the pending events."""
         if event is not None:
             self._apply(event)
-        with self._changed:
+        with self._lock:
             self._unfinished_events -= 1
             self._notify()
 
     def _apply(self, event: Event) -> None:
-        with self._changed:
+        with self._lock:
             self._unfinished_events += 1  # Don't count as idle until the World has also handled the event.
         had_all_steps = self.history.first == 0
         state = self.history.append(event)
@@ -232,7 +233,7 @@ class Simulation:
                 "You can still step back to history.first and export the steps from there on."
             )
         self._world.carry_out(event, state)
-        with self._changed:
+        with self._lock:
             self._unfinished_events -= 1
             self._notify()
         for listener in list(self._listeners):

@@ -8,10 +8,9 @@ Go source: `pkg/scheduler/framework/types.go: NodeInfo`.
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from functools import lru_cache
 from typing import Self
 
-from kubedev.api.immutable import IdentityKey, replace
+from kubedev.api.immutable import replace
 from kubedev.api.matching.pod_affinity_terms import NO_TERMS, AffinityTerms, parse_affinity_terms
 from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.requests import Resource, calculate_resource, sum_resources
@@ -65,17 +64,19 @@ class PodInfo:
         )
 
 
+_pod_infos: dict[int, PodInfo] = {}  # by `id(pod)`, which can't be reused while the PodInfo holds the pod
+
+
 def pod_info(pod: Pod) -> PodInfo:
     """Return a pod's PodInfo.
 
     The result is cached, because the kubelet needs every pod's PodInfo each time it admits a new pod.
     """
-    return _pod_info(IdentityKey(pod))
-
-
-@lru_cache(maxsize=4096)
-def _pod_info(pod_key: IdentityKey[Pod]) -> PodInfo:
-    return PodInfo.of(pod_key.value)
+    if (info := _pod_infos.get(id(pod))) is None:
+        if len(_pod_infos) >= 4096:
+            _pod_infos.clear()
+        info = _pod_infos[id(pod)] = PodInfo.of(pod)
+    return info
 
 
 @dataclass(frozen=True, slots=True)

@@ -38,7 +38,7 @@ def wrap(number: int, bits: int) -> int:
 
 def wrap_int64(number: int) -> int:
     """Convert a number to an int64, wrapping around on overflow."""
-    return number if fits_int64(number) else wrap(number, 64)
+    return number if MIN_INT64 <= number <= MAX_INT64 else wrap(number, 64)
 
 
 def power_of_ten(power: int) -> int:

@@ -58,7 +58,8 @@ DEFAULT_GRACE_PERIOD = 30  # seconds
 def write(state: ClusterState, obj: api.Object) -> ClusterState:
     """Create or replace an object, and notify its watchers."""
     store, change = api.put(state.store, obj)
-    return enqueue(replace(state, store=store), watch_events(replace(state, store=store), change))
+    state = replace(state, store=store)
+    return enqueue(state, watch_events(state, change))
 
 
 def remove(state: ClusterState, obj: api.Object) -> ClusterState:

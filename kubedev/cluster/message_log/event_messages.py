@@ -37,7 +37,7 @@ def describe(before: ClusterState, event: e.Event, after: ClusterState) -> Itera
     """Yield the messages for an event. Most events produce one message, but internal bookkeeping produces none."""
     lines = _describe_event(before, event, after)
     for number, (kind, source, target, key, values) in enumerate(lines, len(before.messages) + 1):
-        pairs = tuple((name, str(value)) for name, value in values.items())
+        pairs = tuple([(name, str(value)) for name, value in values.items()])
         node = getattr(event, "node", "")
         yield Message(
             number, after.now, kind, source, target, key, pairs, node if isinstance(node, str) else ""
@@ -45,7 +45,36 @@ def describe(before: ClusterState, event: e.Event, after: ClusterState) -> Itera
 
 
 def _describe_event(before: ClusterState, event: e.Event, after: ClusterState) -> Iterator[Line]:
-    match event:
+    values: dict[str, Any]
+    match event:  # The most frequent events come first.
+        case e.OnKubelet(node, kubelet_event):
+            yield from describe_kubelet_event(before, node, kubelet_event)
+        case e.FromKubelet(node, effect) if node not in before.silent or not isinstance(
+            effect, API_SERVER_EFFECTS
+        ):
+            yield from describe_kubelet_effect(before, node, effect)
+        case e.Watched("scheduler", change):
+            new = change.object
+            if isinstance(new, Pod) and change.type == "ADDED" and not new.node_name:
+                yield "api", API_SERVER, SCHEDULER, "pod-pending", {"pod": new.name}
+        case e.Watched("volume-controllers", _):
+            old = before.store.storage.claims
+            for key, claim in after.store.storage.claims.items():
+                if claim.phase == "Bound" and (key not in old or old[key].phase != "Bound"):
+                    values = {"claim": claim.name, "volume": claim.volume_name}
+                    yield "local", API_SERVER, API_SERVER, "claim-bound", values
+        case e.Watched("resource-claim-controller", _):
+            yield from _describe_claim_changes(before, after)
+        case e.Watched(node, change) if node in before.kubelets and node not in before.silent:
+            new = change.object
+            if isinstance(new, Pod):
+                deleting = new.deletion_timestamp is not None or change.type == "DELETED"
+                key = "pod-to-go" if deleting else "pod-bound-here"
+                yield "api", API_SERVER, f"kubelet/{node}", key, {"pod": new.name}
+        case e.SchedulerTurn():
+            yield from _describe_scheduling_result(after)
+        case e.SchedulerRequest(effect):
+            yield from _describe_scheduler_effect(before, effect)
         case e.NodeCreated(node):
             yield "api", YOU, API_SERVER, "node-created", {"node": node.name}
         case e.ObjectApplied(obj):
@@ -115,34 +144,6 @@ def _describe_event(before: ClusterState, event: e.Event, after: ClusterState) -
                 yield "local", YOU, YOU, "clock-advanced", {"seconds": f"{requested or seconds:g}"}
         case e.WentLive():
             yield "local", YOU, YOU, "went-live", {}
-        case e.OnKubelet(node, kubelet_event):
-            yield from describe_kubelet_event(before, node, kubelet_event)
-        case e.FromKubelet(node, effect) if node not in before.silent or not isinstance(
-            effect, API_SERVER_EFFECTS
-        ):
-            yield from describe_kubelet_effect(before, node, effect)
-        case e.Watched("scheduler", change):
-            new = change.object
-            if isinstance(new, Pod) and change.type == "ADDED" and not new.node_name:
-                yield "api", API_SERVER, SCHEDULER, "pod-pending", {"pod": new.name}
-        case e.Watched("volume-controllers", _):
-            old = before.store.storage.claims
-            for key, claim in after.store.storage.claims.items():
-                if claim.phase == "Bound" and (key not in old or old[key].phase != "Bound"):
-                    values = {"claim": claim.name, "volume": claim.volume_name}
-                    yield "local", API_SERVER, API_SERVER, "claim-bound", values
-        case e.Watched("resource-claim-controller", _):
-            yield from _describe_claim_changes(before, after)
-        case e.Watched(node, change) if node in before.kubelets and node not in before.silent:
-            new = change.object
-            if isinstance(new, Pod):
-                deleting = new.deletion_timestamp is not None or change.type == "DELETED"
-                key = "pod-to-go" if deleting else "pod-bound-here"
-                yield "api", API_SERVER, f"kubelet/{node}", key, {"pod": new.name}
-        case e.SchedulerTurn():
-            yield from _describe_scheduling_result(after)
-        case e.SchedulerRequest(effect):
-            yield from _describe_scheduler_effect(before, effect)
 
 
 def _describe_claim_changes(before: ClusterState, after: ClusterState) -> Iterator[Line]:

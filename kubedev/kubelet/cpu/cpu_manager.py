@@ -16,9 +16,10 @@ Go source: `pkg/kubelet/cm/cpumanager/{cpu_manager,policy_static,policy_none}.go
 """
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Literal
 
+from kubedev.api.immutable import replace
 from kubedev.api.names import CPU
 from kubedev.api.objects import Container, Pod
 from kubedev.api.qos import GUARANTEED, QOSDecision, get_pod_qos

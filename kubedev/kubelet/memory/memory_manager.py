@@ -14,9 +14,10 @@ Source: `pkg/kubelet/cm/memorymanager/{memory_manager,policy_static}.go`.
 """
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Literal
 
+from kubedev.api.immutable import replace
 from kubedev.api.objects import Container, Pod
 from kubedev.api.qos import GUARANTEED, get_pod_qos
 from kubedev.api.requests import pod_level_resources

@@ -158,8 +158,10 @@ def score_nodes(
     table: Table, plugin: PodTopologySpread, state: SoftState, pod: Pod, rows: Ints
 ) -> tuple[Ints, Ints]:
     """Return the raw and normalized scores for these rows."""
-    constraints = state.constraints
-    has_all_labels = nodes_with_all_labels(table, constraints)
+    has_all_labels = nodes_with_all_labels(table, state.constraints)
+    # A constraint adds no points if no node has its label, such as the zone in a cluster without zones.
+    constraints = tuple([one for one in state.constraints if table.domains(one.topology_key).any_has_label])
+    state = SoftState(constraints, state.require_all)
     is_scored = has_all_labels[rows] if state.require_all and has_all_labels is not None else None
     weights, sums = weights_and_domain_counts(
         table, state, pod, rows if is_scored is None else rows[is_scored], has_all_labels

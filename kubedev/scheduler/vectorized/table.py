@@ -246,6 +246,7 @@ class Domains:
             [numbers.setdefault(value or "", len(numbers)) for value in values], dtype=np.int64
         )
         self.all_have_label = bool(self.has_label.all())
+        self.any_has_label = bool(self.has_label.any())
 
     def __len__(self) -> int:
         return len(self.numbers)

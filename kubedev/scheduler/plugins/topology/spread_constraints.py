@@ -4,8 +4,10 @@ Go source: `pkg/scheduler/framework/plugins/{podtopologyspread/common,helper/spr
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
+from itertools import groupby
 
+from kubedev.api.immutable import replace
 from kubedev.api.matching.label_selector import (
     EVERYTHING,
     Selector,
@@ -115,13 +117,12 @@ def count_matching_pods(node_info: NodeInfo, selector: Selector, namespace: str)
     """
     if selector.is_empty:
         return 0
-    return sum(
-        1
+    all_labels = [
+        info.pod.labels
         for info in node_info.pods
-        if info.pod.deletion_timestamp is None
-        and info.pod.namespace == namespace
-        and selector.matches(info.pod.labels)
-    )
+        if info.pod.deletion_timestamp is None and info.pod.namespace == namespace
+    ]
+    return sum(len(list(replicas)) for labels, replicas in groupby(all_labels) if selector.matches(labels))
 
 
 def _parse(constraint: TopologySpreadConstraint, labels: Mapping[str, str]) -> Constraint:
