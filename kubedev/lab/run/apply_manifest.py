@@ -192,7 +192,8 @@ def _check_containers(pods: Iterable[Pod], source: str) -> None:
 
 
 def _check_container_types(loaded: Manifests, source: str) -> None:
-    for obj in (*loaded.of_type(Workload), *loaded.pods):
+    objects: list[Workload | Pod] = [*loaded.of_type(Workload), *loaded.pods]
+    for obj in objects:
         try:
             check_types(obj if isinstance(obj, Pod) else pod_from_template(obj, 0))
         except FieldError as error:
