@@ -25,7 +25,7 @@ CAUSES = {
     ),
     "suspended": Cause("`Suspend: true`", "The Job is suspended", "A queue may be holding it back.", "18"),
     "selector": Cause(
-        "`untolerated taint` or `didn't match`, for the nodes that you expected it to use",
+        "`untolerated taint` or `didn't match`, for the nodes that it should use",
         "The pod can't use the GPU nodes",
         "Check its tolerations and its selector.",
         "09",
@@ -49,7 +49,7 @@ CAUSES = {
         "09",
     ),
     "rollout": Cause(
-        "The old version's pod has them", "The rollout is stuck", "Check the Deployment's strategy.", "09"
+        "The old pod has them", "The rollout is stuck", "Check the Deployment's strategy.", "09"
     ),
     "deadlock": Cause(
         "Half-started Jobs hold them", "The Jobs are deadlocked", "Let one of them go first.", "18"
@@ -123,51 +123,59 @@ def _branch(canvas: Canvas, source: Box, x: float, y: float) -> None:
 
 def _cause(canvas: Canvas, source: Box, x: float, y: float, cause: Cause) -> None:
     _branch(canvas, source, x, y)
-    width = _CAUSE_X - x - 26
+    width = min(_CAUSE_X - x - 26, 262)
     size = Canvas().paragraph(0, 0, width, cause.sign, size=13)
     sign = canvas.paragraph(x, y - size.height / 2, width, cause.sign, size=13)
     canvas.arrow((min(sign.right + 8, _CAUSE_X - 18), y), (_CAUSE_X - 2, y))
     canvas.rect(_CAUSE_X, y - 19, 1052 - _CAUSE_X, 38, fill="panel", stroke="line", radius=8)
     canvas.text(_CAUSE_X + 10, y - 8, cause.title, size=13, bold=True)
     canvas.text(_CAUSE_X + 10, y + 9, cause.advice, size=13, color="muted")
-    canvas.badge(1034, y, cause.lab)
+    with canvas.aside():
+        canvas.badge(1034, y, cause.lab)
 
 
 def draw_chart() -> Diagram:
     """Draw the chart. The same branches are its graph and its table."""
     canvas, rows = Canvas(), []
     graph: nx.DiGraph[str] = nx.DiGraph()
-    _command(canvas, 0, 16, ["kubectl get pods"], 150)
-    for x, heading in ((208, "Then run"), (_SIGN_X, "If you see"), (_CAUSE_X + 10, "The likely cause is")):
-        canvas.text(x, 20, heading, color="muted", bold=True)
-    canvas.text(1034, 20, "Lab", color="muted", bold=True, anchor="middle")
+    with canvas.aside():  # On a slide or a phone, each branch is shown by itself.
+        _command(canvas, 0, 16, ["kubectl get pods"], 150)
+        for x, heading in (
+            (208, "Then run"),
+            (_SIGN_X, "If you see"),
+            (_CAUSE_X + 10, "The likely cause is"),
+        ):
+            canvas.text(x, 20, heading, color="muted", bold=True)
+        canvas.text(1034, 20, "Lab", color="muted", bold=True, anchor="middle")
     top = 58.0
     for status, commands, keys in _BRANCHES:
         ys = {key: top + _ROW * index for index, key in enumerate(keys)}
         middle, height = top + _ROW * (len(keys) - 1) / 2, 18 * len(status) + 16
-        canvas.line((8, 32), (8, middle), (24, middle), color="accent", width=2, arrow=True, radius=6)
-        box = canvas.card(26, middle - height / 2, 162, height, color="accent", tinted=True)
-        for index, line in enumerate(status):
-            canvas.text(36, box.y + 17 + 18 * index, line, size=13, color="accent", bold=True)
-        canvas.arrow(box.east, (206, middle))
-        command = _command(canvas, 208, middle, commands)
-        if "no-plugin" in keys:
-            y = ys["renamed"]
-            _branch(canvas, command, _SIGN_X, y)
-            canvas.text(_SIGN_X, y - 9, "Insufficient", size=13, mono=True)
-            canvas.text(_SIGN_X, y + 9, "nvidia.com/gpu", size=13, mono=True)
-            nodes = _command(canvas, _SIGN_X - 6, y + 1.5 * _ROW, ["describe nodes"], 130)
-            canvas.arrow((nodes.cx, y + 20), (nodes.cx, nodes.y - 2))
-        for key, y in ys.items():
-            cause, steps = CAUSES[key], " ".join(commands)
-            if key in _ON_NODES:
-                _cause(canvas, nodes, nodes.right + 28, y, cause)
-                steps += ", and if it says Insufficient nvidia.com/gpu, describe nodes"
-            else:
-                _cause(canvas, command, _SIGN_X, y, cause)
-            nx.add_path(graph, ["get pods", " ".join(status), cause.title])
-            sign = cause.sign.replace("`", "")
-            rows.append((" ".join(status), steps, sign, f"{cause.title}. {cause.advice}", cause.lab))
+        with canvas.aside():
+            canvas.line((8, 32), (8, middle), (24, middle), color="accent", width=2, arrow=True, radius=6)
+        with canvas.part(status[0]):
+            box = canvas.card(26, middle - height / 2, 162, height, color="accent", tinted=True)
+            for index, line in enumerate(status):
+                canvas.text(36, box.y + 17 + 18 * index, line, size=13, color="accent", bold=True)
+            canvas.arrow(box.east, (206, middle))
+            command = _command(canvas, 208, middle, commands)
+            if "no-plugin" in keys:
+                y = ys["renamed"]
+                _branch(canvas, command, _SIGN_X, y)
+                canvas.text(_SIGN_X, y - 9, "Insufficient", size=13, mono=True)
+                canvas.text(_SIGN_X, y + 9, "nvidia.com/gpu", size=13, mono=True)
+                nodes = _command(canvas, _SIGN_X - 6, y + 1.5 * _ROW, ["describe nodes"], 130)
+                canvas.arrow((nodes.cx, y + 20), (nodes.cx, nodes.y - 2))
+            for key, y in ys.items():
+                cause, steps = CAUSES[key], " ".join(commands)
+                if key in _ON_NODES:
+                    _cause(canvas, nodes, nodes.right + 28, y, cause)
+                    steps += ", and if it says Insufficient nvidia.com/gpu, describe nodes"
+                else:
+                    _cause(canvas, command, _SIGN_X, y, cause)
+                nx.add_path(graph, ["get pods", " ".join(status), cause.title])
+                sign = cause.sign.replace("`", "")
+                rows.append((" ".join(status), steps, sign, f"{cause.title}. {cause.advice}", cause.lab))
         top += _ROW * len(keys) + 7
     return Diagram(
         canvas,
