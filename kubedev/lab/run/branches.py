@@ -241,7 +241,7 @@ class Branches:
         """
         if self.closed:
             raise ClusterError(ui_text("lab.closed"))
-        step = self.position
+        _, step = self._begin_action()
         earlier = self._actions_before(step) if self.mode == "replay" else self.actions
         if not self.state.idle:
             self._start_fork(self.position)
