@@ -1,7 +1,8 @@
 """The import hook that resolves old module paths and old names.
 
 An old module path imports the very same module object as the current path. An old name is resolved by the
-module's `__getattr__`, which keeps it out of `dir()` and tab completion.
+module's `__getattr__`, which keeps it out of `dir()` and tab completion. That function also serves `__all__`, so that
+`import *` provides the old names, except those that the importing program already uses for something else.
 """
 
 import sys
@@ -12,7 +13,7 @@ from types import CodeType, ModuleType
 
 from kubedev.compat.members import add_old_members, add_old_parameters, pairs
 from kubedev.compat.modules import MOVED
-from kubedev.compat.names import PATCHED, RENAMED
+from kubedev.compat.names import PATCHED, RENAMED, UNLISTED
 from kubedev.compat.renames import MEMBERS, PARAMETERS
 
 __all__ = ["install"]
@@ -34,7 +35,9 @@ class _Finder:
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        if not any(name in table for table in (MOVED, RENAMED, PATCHED, MEMBERS, PARAMETERS, _PARENTS)):
+        if not any(
+            name in table for table in (MOVED, RENAMED, UNLISTED, PATCHED, MEMBERS, PARAMETERS, _PARENTS)
+        ):
             return None
         spec = PathFinder.find_spec(name, path)
         # A folder that only holds a stale __pycache__ is found too, but it has no loader.
@@ -104,8 +107,14 @@ def _add_old_names(module: ModuleType) -> None:
         vars(module)["__doc__"] = f"This package has moved to {MOVED[path]}."
     if any(f"{path}.{name}" in MOVED for name in RENAMED.get(path, ())):
         module.__class__ = _PackageWithOldNames
+    has_old_exports = any(path in table for table in (RENAMED, UNLISTED, MOVED))
+    exported = vars(module).pop("__all__", None) if has_old_exports else None
 
     def getattr_with_old_names(name: str) -> object:
+        if name == "__all__" and has_old_exports:
+            current = [name for name in vars(module) if name[0] != "_"] if exported is None else exported
+            taken = {*current, *sys._getframe(1).f_locals}
+            return [*current, *(old for old in _old_exports(path) if old not in taken)]
         if replacement := RENAMED.get(path, {}).get(name):
             other, colon, attribute = replacement.rpartition(":")
             found = import_module(other) if colon else module
@@ -120,16 +129,18 @@ def _add_old_names(module: ModuleType) -> None:
             return import_module(f"{path}.{name}")
         # The module has become a package, or the package has moved. While the current module is still being
         # imported, `from package import submodule` must fall through to Python's own search.
-        if (
-            path in MOVED
-            and (name == "__all__" or not name.startswith("__"))
-            and not _has_submodule(module, name)
-        ):
-            value = getattr(import_module(MOVED[path]), name)
-            return [*value, *RENAMED.get(MOVED[path], ())] if name == "__all__" else value
+        if path in MOVED and not name.startswith("__") and not _has_submodule(module, name):
+            return getattr(import_module(MOVED[path]), name)
         raise AttributeError(f"module {path!r} has no attribute {name!r}")
 
     vars(module)["__getattr__"] = getattr_with_old_names
+
+
+def _old_exports(path: str) -> list[str]:
+    names = [*RENAMED.get(path, ()), *UNLISTED.get(path, ())]
+    if path in MOVED:
+        names += getattr(import_module(MOVED[path]), "__all__", ())
+    return [name for name in dict.fromkeys(names) if name[0] != "_"]
 
 
 def _has_submodule(package: ModuleType, name: str) -> bool:

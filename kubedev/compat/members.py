@@ -8,6 +8,7 @@ import functools
 import sys
 from collections.abc import Callable, Mapping
 from importlib import import_module
+from operator import attrgetter
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -30,18 +31,20 @@ def _adapter(name: str) -> Any:
 
 
 class _OldAttribute:
-    """Reads and writes the attribute's current name. A name that starts with "@" is an adapter instead."""
+    """Reads and writes the attribute's current name, which may have dots. A name that starts with "@" is an adapter."""
 
     def __init__(self, current: str) -> None:
         self._current = current
+        self._read = attrgetter(current)
 
     def __get__(self, instance: object, owner: type) -> Any:
         if self._current[0] == "@":
             return _adapter(self._current[1:]).__get__(instance, owner)
-        return getattr(owner, self._current, self) if instance is None else getattr(instance, self._current)
+        return getattr(owner, self._current, self) if instance is None else self._read(instance)
 
     def __set__(self, instance: object, value: object) -> None:
-        setattr(instance, self._current, value)
+        path, _, name = self._current.rpartition(".")
+        setattr(attrgetter(path)(instance) if path else instance, name, value)
 
 
 def add_old_members(cls: Any, renamed: Mapping[str, str]) -> None:

@@ -287,7 +287,7 @@ MOVED: dict[str, str] = {
     "kubedev.lab.numa_machine": "kubedev.compat.first_release.numa",
     "kubedev.lab.numa_scene": "kubedev.compat.first_release.numa",
     "kubedev.lab.pictured": "kubedev.compat.old_lab.picture_box",
-    "kubedev.lab.register_then": "kubedev.compat.old_lab.devices.register_steps",
+    "kubedev.lab.register_then": "kubedev.compat.first_release.register_then",
     "kubedev.lab.registration_check": "kubedev.compat.old_lab.check",
     "kubedev.lab.registration_scene": "kubedev.compat.old_lab.devices.registration_scene",
     "kubedev.lab.requests_check": "kubedev.compat.old_lab.check",

@@ -880,7 +880,6 @@ RENAMED: dict[str, dict[str, str]] = {
         "carry": "kubedev.compat.removed:carry",
         "AllocationScene": "kubedev.compat.old_lab.devices.allocation_scene:AllocationScene",
         "MASKS": "kubedev.compat.old_lab.devices.allocation_scene:MASKS",
-        "PLUGINS": "kubedev.compat.old_lab.devices.allocation_scene:PLUGINS",
         "Prefer": "kubedev.compat.old_lab.devices.allocation_scene:Prefer",
         "RESOURCE": "kubedev.compat.old_lab.devices.allocation_scene:RESOURCE",
         "decide": "kubedev.compat.old_lab.devices.allocation_scene:decide",
@@ -1066,3 +1065,15 @@ PATCHED: dict[str, str] = {
     "kubedev.tools.plugin": "add_child_flag",
 }
 """Current module -> the function in `kubedev.compat.arguments` that restores its released arguments."""
+
+UNLISTED: dict[str, tuple[str, ...]] = {
+    "kubedev.compat.old_lab.devices.stream_ends": ("RESOURCE",),
+    "kubedev.compat.old_views.node.limits": ("LimitsRun",),
+    "kubedev.kubelet.admission": ("Admission",),
+    "kubedev.lab.panel": ("Draw",),
+    "kubedev.scheduler.framework": ("EXTENSION_POINTS",),
+    "kubedev.views.live": ("LivePicture", "frames_html"),
+    "kubedev.views.svg": ("style_sheet",),
+    "kubedev.wire.effect_runner": ("Backend",),
+}
+"""Current module -> released names that it still has, but that its `__all__` doesn't list."""

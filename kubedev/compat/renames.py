@@ -3,18 +3,22 @@
 MEMBERS: dict[str, dict[str, str]] = {
     "kubedev.api.cel.semver": {"Semver": "order=sort_key"},
     "kubedev.api.field_reader": {"Fields": "at=path_of"},
+    "kubedev.api.parsing.decode_object": {"InvalidObjectError": "label=heading"},
+    "kubedev.api.parsing.yaml_reader": {"YAMLError": "syntax=is_syntax_error"},
     "kubedev.cluster.event_loop": {"Loop": "turn=run_queued"},
     "kubedev.cluster.simulation": {"World": "go_on=resume_operations"},
     "kubedev.compat.old_views.parts.arrows": {
         "InlineMessage": "short=short_text",
         "Arrow": "round=detour pill=message short=short_message number=message_number",
+        "WithArrows": "ways=arrows",
     },
     "kubedev.compat.old_views.path.state": {
         "DeviceView": "gone=owner_deleted",
         "PathControls": "changing=can_change",
         "PathState": "cached=bound status=show_status",
     },
-    "kubedev.console": {"ShutdownHandler": "of=set_callbacks"},
+    "kubedev.console": {"ShutdownHandler": "of=set_callbacks asked=stop_requested"},
+    "kubedev.core.custom_plugin": {"CustomPlugin": "unlisted=list_error"},
     "kubedev.core.plugin": {"Plugin": "own=custom"},
     "kubedev.deviceplugin.checks.observations": {
         "PluginExit": "words=last_output",
@@ -36,10 +40,11 @@ MEMBERS: dict[str, dict[str, str]] = {
         "ActivityTracker": "ask=suspend_if_idle begins=on_cell_start ends=on_cell_end seen=record_activity",
         "Suspendable": "rest=suspend",
     },
+    "kubedev.lab.run.player": {"Player": "lab=cluster"},
     "kubedev.lab.run.scheduler_config": {"SchedulerConfigLoader": "beginning=initial_events"},
     "kubedev.scheduler.cache.node_list": {"NodesInOrder": "now=resolve"},
     "kubedev.scheduler.configuration.schema": {"Field": "always=always_written pointer=is_pointer"},
-    "kubedev.scheduler.dra.constraints": {"MatchAttribute": "concerns=applies_to"},
+    "kubedev.scheduler.dra.constraints": {"MatchAttribute": "concerns=applies_to devices=num_devices"},
     "kubedev.scheduler.dra.selection": {"RequestData": "where=error_prefix all=all_matches"},
     "kubedev.scheduler.lazy": {
         "Lazy": "now=resolve",
@@ -50,10 +55,11 @@ MEMBERS: dict[str, dict[str, str]] = {
     "kubedev.scheduler.queue.queue_operation": {
         "QueueOperation": (
             "enter=move_to_active replay=replay_events retry=requeue_for_event "
-            "see_in_flight=record_if_in_flight"
-        ),
+            "see_in_flight=record_if_in_flight line=in_flight"
+        )
     },
     "kubedev.scheduler.vectorized.affinity": {"FilterState": "now=resolve"},
+    "kubedev.scheduler.vectorized.evaluator": {"VectorizedEvaluator": "looked=filtered"},
     "kubedev.scheduler.vectorized.lazy_results": {
         "LazyScores": "now=resolve",
         "FilteredRows": "refused=rejected kinds=statuses",
@@ -61,7 +67,11 @@ MEMBERS: dict[str, dict[str, str]] = {
     },
     "kubedev.scheduler.vectorized.spread": {"HardState": "now=resolve"},
     "kubedev.scheduler.vectorized.table": {
-        "Table": "reckoned=computed_column remembered=cached show=sync summed=domain_sums"
+        "Table": (
+            "reckoned=computed_column remembered=cached show=sync summed=domain_sums of=source "
+            "by_name=name_rank with_images=rows_with_images with_affinity=rows_with_affinity "
+            "with_required_anti_affinity=rows_with_required_anti_affinity"
+        )
     },
     "kubedev.scheduler.vectorized.verdict": {"Verdict": "kinds=statuses"},
     "kubedev.tools.anonymize.anonymizer": {
@@ -70,8 +80,10 @@ MEMBERS: dict[str, dict[str, str]] = {
             "text=@anonymized_text written=@anonymized"
         ),
     },
-    "kubedev.tools.check_plugin.fake_kubelet": {"FakeKubelet": "appear=start die=crash follow=watch_devices"},
-    "kubedev.tools.check_plugin.observer": {"PluginObserver": "words=output"},
+    "kubedev.tools.check_plugin.fake_kubelet": {
+        "FakeKubelet": "appear=start die=crash follow=watch_devices answering=pending_registrations"
+    },
+    "kubedev.tools.check_plugin.observer": {"PluginObserver": "words=output seen=observed"},
     "kubedev.tools.check_plugin.report": {"ResultTable": "end=@end_table says=show_progress"},
     "kubedev.tools.check_plugin.supervisor": {"Supervisor": "words=output"},
     "kubedev.tools.course_outline": {"Outline": "alone=minutes needs=summary"},
@@ -97,15 +109,28 @@ MEMBERS: dict[str, dict[str, str]] = {
     "kubedev.tools.why.remedies.search": {
         "Remedy": "moves=changes wakes=requeues_pod woken_by=requeue_reason"
     },
-    "kubedev.views.layout": {"Card": "head=header holding=with_parts pads=padding"},
+    "kubedev.views.layout": {
+        "Card": "head=header holding=with_parts pads=padding high=min_height",
+        "Row": "middle=center_vertically",
+        "Grid": "across=max_columns",
+        "MinHeight": "high=min_height",
+        "Field": "head=heading shown=show_heading",
+    },
     "kubedev.views.part": {
         "ControlPart": "what=control",
         "Part": "lay=layout least=min_width wish=preferred_width says=cell_text about=alt_text",
         "Space": "high=height wide=width",
     },
-    "kubedev.views.parts.cells": {"Device": "lit=highlighted", "Legend": "upright=vertical"},
+    "kubedev.views.parts.cells": {
+        "Device": "lit=highlighted",
+        "Legend": "upright=vertical",
+        "DeviceCells": "high=area_height",
+    },
     "kubedev.views.parts.grid": {"CellLayout": "named=has_room_for_names", "CellGroup": "places=positions"},
-    "kubedev.views.parts.listing": {"ListingRow": "lit=highlighted quiet=dimmed"},
+    "kubedev.views.parts.listing": {
+        "ListingRow": "lit=highlighted quiet=dimmed",
+        "Listing": "entries=rows mono=mono_columns heads=headings",
+    },
     "kubedev.views.parts.usage_bars": {
         "UsageBar": "taken=used room=capacity asked=requested short=overflows",
         "UsageBars": "fills=bars high=bar_height",
@@ -126,12 +151,19 @@ MEMBERS: dict[str, dict[str, str]] = {
         "KubeletIO": "follow=@follow handled=mark_handled release=post_deferred_events",
         "Stream": "known=last_devices over=superseded",
     },
-    "kubedev.wire.memory_plugin": {"MemoryPlugin": "registered=handle_register_reply"},
+    "kubedev.wire.memory": {
+        "MemoryTransport": "left=stale_sockets serving=servers",
+        "MemoryServer": "followers=streaming_clients up=running waiting=deferred_calls",
+    },
+    "kubedev.wire.memory_plugin": {
+        "MemoryPlugin": "registered=handle_register_reply followers=_server.streaming_clients up=_server.running"
+    },
     "kubedev.wire.node": {
         "Backend": (
-            "adopts=can_adopt plugin=create_plugin reply=reply_callback "
-            "runtime=create_runtime server=create_server transport=create_transport"
+            "adopts=can_adopt plugin=create_plugin reply=reply_callback runtime=create_runtime "
+            "server=create_server transport=create_transport"
         ),
+        "Node": "own=custom_plugins wire=kubelet_io",
     },
     "kubedev.wire.processes.container_runtime": {
         "ContainerCallbacks": "started=on_start printed=on_output ended=on_exit"

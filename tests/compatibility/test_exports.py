@@ -31,6 +31,24 @@ def test_exported_names_keep_their_members_and_parameters(commit):
     assert not lost, "\n".join(["See labs/docs/compatibility.md for how to keep these working:", *lost])
 
 
+@each_release
+def test_import_star_provides_every_exported_name(commit):
+    scopes, lost = {}, []
+    for key in exported_by(commit):
+        module, name = key.split(":")
+        if not key.startswith(GONE):
+            if module not in scopes:
+                exec(f"from {module} import *", scopes.setdefault(module, {}))
+            lost += [] if name in scopes[module] else [key]
+    assert lost == []
+
+
+def test_import_star_does_not_replace_a_programs_own_name_with_an_old_one():
+    scope = {"Service": "mine"}
+    exec("from kubedev.api.objects import *", scope)
+    assert (scope["Service"], scope["Pod"].__name__) == ("mine", "Pod")
+
+
 @pytest.mark.slow
 def test_the_guard_fails_when_an_alias_is_removed():
     script = """

@@ -90,7 +90,7 @@ def test_every_line_of_the_tables_names_something_that_exists():
             fields = getattr(cls, "__dataclass_fields__", ())
             for current in pairs(renamed).values():
                 found = current[0] == "@" or hasattr(cls, current) or current in fields
-                assert found or current in inspect.getsource(cls), (name, current)
+                assert found or current.partition(".")[0] in inspect.getsource(cls), (name, current)
     for module, changes in PARAMETERS.items():
         for path, change in changes.items():
             name, _, method = path.partition(".")

@@ -5,10 +5,20 @@ from collections.abc import Mapping
 from kubedev.compat.old_lab.devices import allocation_scene as current
 from kubedev.views.picture import Picture
 
-MOMENTS = {label: moment.replace("unhealthy", "sick") for label, moment in current.MOMENTS.items()}
+_LABELS = {
+    "held unhealthy": "it holds a sick one",
+    "all unhealthy": "all devices are sick",
+    "unknown": "wants ids nobody knows",
+    "one only": "names one only",
+}
+PLUGINS = {_LABELS.get(plugin, label): plugin for label, plugin in current.PLUGINS.items()}
+MOMENTS = {
+    _LABELS.get(moment, label): moment.replace("unhealthy", "sick")
+    for label, moment in current.MOMENTS.items()
+}
 KNOBS = {
     **{name.replace("unhealthy", "sick"): choices for name, choices in current.KNOBS.items()},
-    "plugin": current.PLUGINS,
+    "plugin": PLUGINS,
     "moment": MOMENTS,
 }
 FRAMES: tuple[Mapping[str, object], ...] = (

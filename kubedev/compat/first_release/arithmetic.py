@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from kubedev.api.quantity import Quantity
-from kubedev.api.requests import PodArithmetic, RequestStep, Role
+from kubedev.api.requests import PodArithmetic, Role
 from kubedev.compat.old_views.charts import _figure
 from kubedev.compat.old_views.node import pod_requests
 from kubedev.views.picture import Picture
@@ -16,17 +16,7 @@ if TYPE_CHECKING:
     from plotly.graph_objects import Figure
 
 arithmetic_picture = pod_requests.arithmetic_picture
-
-_ZERO = Quantity()
-
-
-@dataclass(frozen=True, slots=True)
-class Part:
-    """What one container needs in a moment."""
-
-    container: str
-    role: Role
-    amount: Quantity
+Part = pod_requests.Need
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,10 +29,7 @@ class Moment:
     @property
     def total(self) -> Quantity:
         """What is needed in this moment."""
-        total = _ZERO
-        for part in self.parts:
-            total = total + part.amount
-        return total
+        return sum((part.amount for part in self.parts), Quantity())
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,19 +42,7 @@ class Life:
 
 def moments(arithmetic: PodArithmetic, resource: str) -> tuple[Moment, ...]:
     """Return the moments of a pod's life in order, the last one being when all its containers run."""
-    sidecars: tuple[Part, ...] = ()
-    out: list[Moment] = []
-    for step in arithmetic.steps:
-        if step.role is Role.SIDECAR:
-            sidecars += (_part(step, resource),)
-        elif step.role is Role.INIT:
-            out.append(Moment(step.container, (*sidecars, _part(step, resource))))
-    running = tuple(_part(step, resource) for step in arithmetic.steps if step.role is Role.CONTAINER)
-    return (*out, Moment(ui_text("arithmetic.running"), (*sidecars, *running)))
-
-
-def _part(step: RequestStep, resource: str) -> Part:
-    return Part(step.container, step.role, step.requests.get(resource, _ZERO))
+    return tuple(Moment(one.title, one.needs) for one in pod_requests.moments(arithmetic, resource))
 
 
 def arithmetic_figure(arithmetic: PodArithmetic, resource: str, theme: Theme = "light") -> "Figure":
