@@ -153,7 +153,8 @@ TYPES: Mapping[str, str] = {
     "ServiceSpec": "selector:labels | *",
     "ControllerSpec": "selector:labels replicas:number template:PodTemplate | *",
     "WorkloadSpec": f"selector:LabelSelector {WORKLOAD}",
-    "WorkloadStatus": "active,succeeded,desiredNumberScheduled:number conditions:Condition | *",
+    "WorkloadStatus": "active,succeeded,replicas,currentNumberScheduled,desiredNumberScheduled:number "
+    "conditions:Condition | *",
     "Quota": "hard,used:quota_amounts scopes:enum scopeSelector:ScopeSelector",
     "ScopeSelector": "matchExpressions:Scope",
     "Scope": "scopeName,operator:enum values:name",
@@ -234,6 +235,7 @@ TYPES: Mapping[str, str] = {
 
 ANNOTATIONS: Mapping[str, str] = {
     "autopilot.gke.io/resource-adjustment": "name",
+    "consul.hashicorp.com/connect-inject": "value",
     "dapr.io/enabled": "value",
     "deployment.kubernetes.io/revision": "digits",
     "gke-gcsfuse/volumes": "value",
@@ -251,6 +253,7 @@ ANNOTATIONS: Mapping[str, str] = {
     "scheduler.alpha.kubernetes.io/tolerationsWhitelist": "name",
     "scheduling.k8s.io/group-name": "name",
     "sidecar.istio.io/inject": "value",
+    "sidecar.opentelemetry.io/inject": "value",
     "storage.alpha.kubernetes.io/migrated-plugins": "provisioners",
     "storageclass.kubernetes.io/is-default-class": "value",
     "vault.hashicorp.com/agent-inject": "value",
@@ -265,7 +268,7 @@ NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure", "PIDPressure", "Ne
 CONDITIONS = {
     "PodStatus": POD_CONDITIONS,
     "NodeStatus": NODE_CONDITIONS,
-    "WorkloadStatus": ("Complete", "Failed", "ReplicaFailure"),
+    "WorkloadStatus": ("Complete", "Failed", "ReplicaFailure", "SuccessCriteriaMet", "FailureTarget"),
 }
 """The types of conditions that are kept."""
 

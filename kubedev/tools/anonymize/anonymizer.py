@@ -18,6 +18,7 @@ from kubedev.tools.anonymize.copier import Copier
 from kubedev.tools.anonymize.names import Names
 from kubedev.tools.anonymize.public_names import API_VERSIONS, words
 from kubedev.tools.anonymize.rules import WrongValueError
+from kubedev.tools.dump.skipped_objects import WEBHOOK_GROUPS
 from kubedev.tools.dump.sources import DumpError
 
 __all__ = ["Anonymizer", "anonymized", "is_on_allow_list"]
@@ -55,7 +56,9 @@ def _can_affect_scheduling(version: str, kind: str, obj: Values) -> bool:
     metadata = metadata if isinstance(metadata, Mapping) else {}
     is_manifest = "spec" in obj and not metadata.get("resourceVersion")
     configures_scheduler = kind == "ConfigMap" and "sched" in str(metadata.get("name"))
-    has_scheduling_rules = kind in ADMISSION_KINDS or any(group in version for group in SCHEDULING_GROUPS)
+    has_scheduling_rules = kind in ADMISSION_KINDS or any(
+        group in version for group in (*SCHEDULING_GROUPS, *WEBHOOK_GROUPS)
+    )
     return kind in KINDS or is_manifest or configures_scheduler or has_scheduling_rules
 
 

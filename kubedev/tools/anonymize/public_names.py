@@ -30,6 +30,7 @@ DOMAINS = words(
     file.csi.azure.com cinder.csi.openstack.org csi.vsphere.vmware.com pxd.portworx.com topology.gke.io
     topology.ebs.csi.aws.com topology.cinder.csi.openstack.org topology.disk.csi.azure.com example.com
     aws-node-termination-handler node.cluster.x-k8s.io node.cilium.io readiness.k8s.io
+    readiness.gke.io node.gke.io nidhogg.uswitch.com remediator.kubernetes.azure.com kuma.io appmesh.k8s.aws
     startup-taint.cluster-autoscaler.kubernetes.io ignore-taint.cluster-autoscaler.kubernetes.io
     status-taint.cluster-autoscaler.kubernetes.io pod-security.kubernetes.io istio.io sidecar.istio.io linkerd.io
     clusterresourceoverrides.admission.autoscaling.openshift.io"""
@@ -44,6 +45,7 @@ KEY_NAMES = words(
     not-ready unreachable unschedulable disk-pressure memory-pressure pid-pressure network-unavailable
     out-of-service uninitialized CriticalAddonsOnly ToBeDeletedByClusterAutoscaler admission
     DeletionCandidateOfClusterAutoscaler shutdown unregistered agent-not-ready disrupted disruption outdated-revision
+    registered initialized balloon-pod-resize draining drain maintenance sidecar-injection sidecarInjectorWebhook
     impending-node-termination spot-itn enforce istio-injection rev inject enabled gpumem gpumem-percentage gpucores
     dedicated environment group owner pool nodepool nodegroup project purpose role team tenant tier workload
     capacity-type gke-accelerator gke-nodepool gpu.present gpu.product gpu.family gpu.count gpu.memory gpu.replicas
@@ -94,6 +96,7 @@ ENUMS = words(
     PodOSNotSupported DeadlineExceeded Error ContainerCreating PodInitializing ErrImagePull ImagePullBackOff
     InvalidImageName CreateContainerConfigError CreateContainerError RunContainerError CrashLoopBackOff
     Node Deployment ReplicaSet StatefulSet DaemonSet ReplicationController Job CronJob JobSet LeaderWorkerSet
+    SysctlForbidden AppArmor SuccessCriteriaMet FailureTarget
     Complete ReplicaFailure FailedCreate PyTorchJob MPIJob RayCluster PersistentVolumeClaim ResourceClaim
     * PrioritySort SchedulingGates NodeName NodeUnschedulable TaintToleration NodeAffinity NodePorts NodeResourcesFit
     VolumeRestrictions NodeVolumeLimits VolumeBinding VolumeZone PodTopologySpread InterPodAffinity DynamicResources

@@ -18,6 +18,12 @@ WEBHOOK_KEYS = (
     *("istio-injection", "istio.io/rev", "sidecar.istio.io/inject", "linkerd.io/inject", "dapr.io/enabled"),
     *("vault.hashicorp.com/agent-inject", "gke-gcsfuse/volumes", "k8s.v1.cni.cncf.io/networks"),
     *("clusterresourceoverrides.admission.autoscaling.openshift.io/enabled", "gpu-fraction", "gpu-memory"),
+    *(
+        "kuma.io/sidecar-injection",
+        "consul.hashicorp.com/connect-inject",
+        "appmesh.k8s.aws/sidecarInjectorWebhook",
+    ),
+    "sidecar.opentelemetry.io/inject",
 )
 """The labels and annotations of a pod or a namespace that ask a well-known webhook to add containers or requests."""
 REWRITTEN_ANNOTATIONS = ("autopilot.gke.io/resource-adjustment", "vpaUpdates")
@@ -70,6 +76,8 @@ class AdmissionSigns:
         for key in WEBHOOK_KEYS:
             if key in settings and key not in turned_off:
                 yield f"the pod or its namespace has {key}"
+        if any(node.name.startswith("gk3-") for node in self._dump.nodes[:1]):
+            yield "the nodes have the names that GKE Autopilot uses"
         for name in filter(is_extended_resource_name, _requested(pod)):
             if name in SHARING_RESOURCES:
                 yield f"{name} belongs to HAMi, which shares GPUs through a webhook and its own scheduler"

@@ -31,8 +31,8 @@ def check_references(pods: Iterable[Pod], remarks: Remarks) -> None:
         for path, name in _unchecked_references(spec):
             if name and dns_subdomain_problems(name):
                 remarks.doubt(
-                    f"In {key_of(pod)}, {path} is {go_value(name)}, which isn't a valid name. The API server "
-                    "accepts the pod, but no such object can exist, so the pod may never start."
+                    f"In {key_of(pod)}, {path} is {go_value(name)}, which isn't a valid name. "
+                    "No such object can exist, so the pod may never start."
                 )
 
 
@@ -55,6 +55,13 @@ def _container_problems(spec: Fields, volumes: set[str]) -> Problems:
             if (name := mount.text("name")) not in volumes:
                 advice = "add a volume with this name to spec.volumes"
                 yield Problem(mount.path_of("name"), f"Not found: {go_value(name)}", advice)
+        paths = set()
+        for mount in container.children("volumeMounts"):
+            if not (target := mount.text("mountPath")):
+                yield required(mount.path_of("mountPath"))
+            elif target in paths:
+                yield from invalid_each(mount.path_of("mountPath"), target, ["must be unique"])
+            paths.add(target)
         sources = [(one.child("valueFrom"), "KeyRef") for one in container.children("env")]
         for source, suffix in (*sources, *((one, "Ref") for one in container.children("envFrom"))):
             for field in filter(source.has, (f"configMap{suffix}", f"secret{suffix}")):
@@ -62,6 +69,8 @@ def _container_problems(spec: Fields, volumes: set[str]) -> Problems:
                 # In envFrom, the API server checks the name as a prefix, which may end with a hyphen.
                 checked = f"{name}a" if suffix == "Ref" and name.endswith("-") else name
                 yield from invalid_each(path, name, dns_subdomain_problems(checked))
+                if suffix == "KeyRef" and not source.child(field).text("key"):
+                    yield required(source.child(field).path_of("key"))
 
 
 def _name_problems(spec: Fields) -> Problems:
@@ -75,8 +84,12 @@ def _name_problems(spec: Fields) -> Problems:
 
 
 def _unchecked_references(spec: Fields) -> Iterator[tuple[str, str]]:
-    """Yield the path and value of each name whose format the API server doesn't check."""
+    """Yield the path and value of each other name of an object. The API server accepts most of them in any format."""
+    references = list(spec.children("imagePullSecrets"))
     for volume in spec.children("volumes"):
         for source, field in VOLUME_REFERENCES.items():
             yield volume.child(source).path_of(field), volume.child(source).text(field)
-    yield from ((one.path_of("name"), one.text("name")) for one in spec.children("imagePullSecrets"))
+        references.append(volume.child("csi").child("nodePublishSecretRef"))
+        for projection in volume.child("projected").children("sources"):
+            references += map(projection.child, ("configMap", "secret"))
+    yield from ((one.path_of("name"), one.text("name")) for one in references)

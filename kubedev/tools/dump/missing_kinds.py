@@ -97,6 +97,18 @@ class Inventory:
                 "pods of other namespaces. Create the dump again, and run `kubectl get` with -A.",
                 fits or depends_on_other_pods(pod),
             )
+        elif self._dump.pods and not self._running_pods and self._has_real_kubelets:
+            yield Gap(
+                "None of the pods in the dump is running on a node, so it seems to leave out the running pods. "
+                "Create the dump again without a selector.",
+                fits or depends_on_other_pods(pod),
+            )
+        elif self._owner_without_pods:
+            yield Gap(
+                f"{self._owner_without_pods} reports pods, but the dump has none in that namespace. "
+                "Create the dump again, and run `kubectl get` with -A and without a selector.",
+                fits or depends_on_other_pods(pod),
+            )
         if self._absent_nodes:
             first, *others = self._absent_nodes
             names = f"{first} and {len(others)} more" if others else first
@@ -239,6 +251,18 @@ class Inventory:
         return namespaces.pop() if seems_scoped or self._has_real_kubelets else ""
 
     @cached_property
+    def _owner_without_pods(self) -> str:
+        """A workload or a quota whose status counts pods in a namespace from which the dump has none."""
+        namespaces = {pod.namespace for pod in self._dump.pods.values()}
+        for (kind, namespace, name), read in self._dump.documents.items():
+            if namespace not in namespaces:
+                status = Fields.of(read()).child("status")
+                used = status.child("used").values.get("pods", "0")
+                if reported_pods(status) or str(used) != "0":
+                    return f"{kind} {namespace}/{name}"
+        return ""
+
+    @cached_property
     def _absent_nodes(self) -> list[str]:
         """The nodes that have running pods but aren't in the dump. With --live, such nodes have been deleted."""
         if self._kubectl_results:
@@ -255,9 +279,9 @@ class Inventory:
 
     @cached_property
     def _allocations_are_missing(self) -> bool:
-        """Whether running pods use ResourceClaims although the dump has no allocated claim."""
-        allocated = any(claim.allocation is not None for claim in self._dump.of("ResourceClaim"))
-        return not allocated and any(pod.resource_claims for pod in self._running_pods)
+        """Whether running pods use ResourceClaims although the dump has no allocated claim in their namespace."""
+        allocated = {one.namespace for one in self._dump.of("ResourceClaim") if one.allocation is not None}
+        return any(pod.resource_claims and pod.namespace not in allocated for pod in self._running_pods)
 
     @cached_property
     def _attach_limits(self) -> dict[str, int]:
@@ -270,6 +294,12 @@ class Inventory:
     def _volume_counts(self) -> Counter[str]:
         volumes = self._dump.of("PersistentVolume")
         return Counter(volume.sources.get("csi", {}).get("driver", "") for volume in volumes)
+
+
+def reported_pods(status: Fields) -> int:
+    """Return how many active pods a workload's status counts. A CronJob's `active` is a list, which doesn't count."""
+    counts = map(status.values.get, ("replicas", "active", "currentNumberScheduled"))
+    return next((count for count in counts if isinstance(count, int)), 0)
 
 
 def depends_on_other_pods(pod: Pod) -> bool:

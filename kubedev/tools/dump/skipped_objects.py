@@ -21,6 +21,8 @@ CREATES_PODS = frozenset({"Deployment", "DaemonSet", "Job", "CronJob"})
 """Workload kinds that the scheduler never reads. It only sees their pods, which a dump lists separately."""
 KINDS_BY_LOWERCASE = {kind.lower(): kind for kind in VERSIONS}
 MAX_WORKLOADS_REPORTED = 20
+WEBHOOK_GROUPS = ("kyverno.io", "mutations.gatekeeper.sh", "constraints.gatekeeper.sh", "autoscaling.k8s.io")
+"""The API groups whose objects tell a webhook to change or reject pods. The last is the Vertical Pod Autoscaler's."""
 
 
 class SkippedObjects:
@@ -72,7 +74,7 @@ class SkippedObjects:
         elif intended_kind or is_custom_workload(version, kind):
             if not entry.resource_version and not is_from_api_server(entry.values()):
                 self.expect_pods(entry)
-        elif kind in ADMISSION_KINDS:
+        elif kind in ADMISSION_KINDS or version.partition("/")[0] in WEBHOOK_GROUPS:
             self._admission_rules.append((kind, entry.namespace, entry.name))
         elif version.startswith("resource.k8s.io/"):
             doubt(

@@ -3,9 +3,11 @@
 Tolerating or removing such a taint would only put the pod on a node that can't run it, so `why` never suggests that.
 """
 
+import re
 from collections.abc import Iterator, Mapping
 from fnmatch import fnmatchcase
 from functools import lru_cache
+from itertools import chain
 from typing import NamedTuple
 
 from kubedev.api.objects import Node
@@ -34,6 +36,7 @@ MEANINGS: Mapping[str, Meaning] = {
             "node.kubernetes.io/*-pressure": "the node is so low on a resource that its kubelet may evict pods",
             "node.cloudprovider.kubernetes.io/shutdown": "the node's machine is shut down",
             "status-taint.cluster-autoscaler.kubernetes.io/*": "the node is temporarily unable to run pods",
+            "remediator.kubernetes.azure.com/unschedulable": "AKS is repairing or draining the node",
         },
         STARTING: {
             "node.cloudprovider.kubernetes.io/uninitialized node.cluster.x-k8s.io/uninitialized": (
@@ -42,7 +45,10 @@ MEANINGS: Mapping[str, Meaning] = {
             "karpenter.sh/unregistered": "the node is starting, and Karpenter hasn't registered it yet",
             "*/agent-not-ready": "the node is starting, and its network or storage agent isn't ready yet",
             "startup-taint.cluster-autoscaler.kubernetes.io/* ignore-taint.cluster-autoscaler.kubernetes.io/* "
-            "readiness.k8s.io/*": "the node is starting, and a component that it needs isn't ready yet",
+            "readiness.k8s.io/* readiness.gke.io/* nidhogg.uswitch.com/*": (
+                "the node is starting, and a component that it needs isn't ready yet"
+            ),
+            "node.gke.io/balloon-pod-resize": "GKE is resizing the node",
         },
         LEAVING: {
             "karpenter.sh/disrupted karpenter.sh/disruption": "Karpenter is about to delete the node",
@@ -58,16 +64,38 @@ MEANINGS: Mapping[str, Meaning] = {
     for pattern in patterns.split()
 }
 """The meaning of each taint key. `*` matches any text. `anonymize/public_names.py` must keep all these words."""
+GUESSES: Mapping[str, Meaning] = {
+    "drain|terminat|interrupt|shut-?down|decommission|delet": Meaning(
+        "the node is about to stop, judging by that name", LEAVING
+    ),
+    "not-?ready|unready|unhealthy|unreachable|unschedulable|uninitiali[sz]ed|start-?up|out-of-|reboot|remediat"
+    "|maintenance|upgrad|for-update|in-?progress": Meaning(
+        "the node can't run pods at the moment, judging by that name",
+        "Wait for the node, or add another one.",
+    ),
+}
+"""The meaning of any other taint, by a regular expression that matches a part of the key's name."""
 
 
 @lru_cache(maxsize=256)
 def meaning_of(key: str) -> Meaning | None:
     """Return what a taint says about its node's state, or None for a taint that only reserves the node."""
-    return next((meaning for pattern, meaning in MEANINGS.items() if fnmatchcase(key, pattern)), None)
+    known = (meaning for pattern, meaning in MEANINGS.items() if fnmatchcase(key, pattern))
+    name = key.rpartition("/")[2].lower()
+    guessed = (meaning for words, meaning in GUESSES.items() if re.search(words, name))
+    return next(chain(known, guessed), None)
+
+
+def is_initializing(node: Node) -> bool:
+    """Return whether Karpenter is still waiting for a node, whose startup taints can have any name."""
+    return "karpenter.sh/registered" in node.labels and "karpenter.sh/initialized" not in node.labels
 
 
 def describe_lifecycle_taints(node: Node) -> Iterator[str]:
     """Explain each of these taints on a node."""
     for taint in {taint.key: taint for taint in reversed(node.taints)}.values():
-        if meaning := meaning_of(taint.key):
+        is_cordon = node.unschedulable and taint.key == "node.kubernetes.io/unschedulable"
+        if not is_cordon and (meaning := meaning_of(taint.key)):
             yield f"On node {node.name}, {format_taint(taint)} means that {meaning.text}. {meaning.advice}"
+    if node.taints and is_initializing(node):
+        yield f"Karpenter hasn't initialized node {node.name} yet, so it may still have startup taints. {STARTING}"

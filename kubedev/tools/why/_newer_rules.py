@@ -1,6 +1,6 @@
 """Find the verdicts that depend on a rule that changed after the newest Kubernetes version that kubedev models.
 
-Both rules here are about *pools*, which are the sets of devices that a DRA driver publishes as ResourceSlices.
+Two of the rules are about *pools*, which are the sets of devices that a DRA driver publishes as ResourceSlices.
 """
 
 import re
@@ -9,9 +9,12 @@ from contextlib import suppress
 
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
+from kubedev.api.requests import compute_pod_resource_request
 from kubedev.api.types.resource_slices import ResourceSlice
 from kubedev.scheduler.dra.pools import invalid_reason, is_reachable
 from kubedev.scheduler.queue.queued_pod import key_of
+from kubedev.tools.dump.detect_version import major_minor
+from kubedev.tools.dump.missing_kinds import Gap, Inventory
 from kubedev.tools.dump.scheduler_view import SchedulerView
 
 POOL_ERROR = re.compile(r"pool (\S+) is (?:currently being updated|currently invalid|invalid)")
@@ -41,6 +44,20 @@ def describe_changed_rules(view: SchedulerView, verdicts: Sequence[tuple[Pod, st
                 f"{changed} Newer schedulers skip a pool whose ResourceSlices are incomplete or outdated, "
                 f"such as {pool}, so {key_of(pod) if len(verdicts) == 1 else 'pods'} may stay Pending."
             )
+
+
+def find_gaps_in_device_classes(view: SchedulerView, inventory: Inventory, pod: Pod) -> list[Gap]:
+    """Return a gap if a DeviceClass that isn't in the input could provide a resource that no node advertises."""
+    if major_minor(view.rules.detected) < (1, 36) or not inventory.lacks("DeviceClass"):
+        return []
+    for name in compute_pod_resource_request(pod).scalar_resources:
+        if "/" in name and not any(info.allocatable.get(name) for info in view.nodes):
+            task = (
+                f"tell whether a DRA driver provides {name}. That is possible by default since 1.36, "
+                f"and your cluster runs {view.rules.detected}"
+            )
+            return inventory.find_gaps("DeviceClass", task)
+    return []
 
 
 def _skipped_slices(slices: Sequence[ResourceSlice]) -> dict[str, ResourceSlice]:

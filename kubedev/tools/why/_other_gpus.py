@@ -14,10 +14,13 @@ from kubedev.tools.why.remedies.other_resources import free_by_node, whole_devic
 from kubedev.tools.why.wording import abbreviate
 
 GPU_RESOURCE = re.compile(
-    r".*/.*gpu(?!.*(mem|core)).*|gpu\.intel\.com/(i915|xe)|habana\.ai/gaudi|(nvidia|amd)\.com/[a-z_-]+\d\d.*",
+    r".*/.*gpu(?!.*(mem|core)).*|gpu\.intel\.com/(i915|xe)|(nvidia|amd)\.com/([a-z_-]+\d\d.*|(.*_)?[tlap]\d.*)"
+    r"|.*/(gaudi|tpu|neuron|mlu|dcu|ascend)(?!.*mem).*|aliyun\.com/gpu-mem|tencent\.com/vcuda-core",
     re.IGNORECASE,
 )
-"""Matches the resources that count GPUs, including those that are named after a model, such as `nvidia.com/A100`."""
+"""Matches the resources that count GPUs and other accelerators, including a model's name such as `nvidia.com/A100`."""
+GPU_DRIVER = re.compile("gpu|gaudi|tpu|neuron")
+"""Matches a part of the name of a DRA driver or a DeviceClass for such devices."""
 MAX_DEVICES = 2000
 """How many free devices to test against each DeviceClass."""
 
@@ -42,9 +45,12 @@ def describe_free_gpu_resources(view: SchedulerView, requested: Collection[str])
 
 
 def describe_free_device_classes(view: SchedulerView) -> Iterator[str]:
-    """Yield a line for each DeviceClass that has unallocated GPUs."""
+    """Yield a line for each DeviceClass that has unallocated GPUs, or for each driver if the input has no classes."""
     classes = view.state.listers.claims.classes
-    devices = list(islice(_free_gpus(view), MAX_DEVICES)) if classes else []
+    devices = list(islice(_free_gpus(view), MAX_DEVICES))
+    for driver in () if classes else sorted({device.slice.driver for _, device in devices}):
+        nodes = dict.fromkeys(node for node, device in devices if device.slice.driver == driver)
+        yield f"The driver {driver} has devices on {abbreviate(list(nodes), 4)}, but the input has no DeviceClasses."
     for name in sorted(classes):
         request = RequestData(ResourceClaim(name), DeviceRequest(name), classes[name], "")
         free = {}
@@ -59,7 +65,7 @@ def describe_free_device_classes(view: SchedulerView) -> Iterator[str]:
 
 def _free_gpus(view: SchedulerView) -> Iterator[tuple[str, PoolDevice]]:
     claims = view.state.listers.claims
-    slices, in_use = tuple(one for one in claims.offered() if "gpu" in one.driver), claims.in_use()
+    slices, in_use = tuple(one for one in claims.offered() if GPU_DRIVER.search(one.driver)), claims.in_use()
     for info in view.nodes if slices else ():
         with suppress(ValueError):  # an invalid node selector
             for pool in gather_pools(slices, info.node):

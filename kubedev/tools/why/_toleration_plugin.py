@@ -58,13 +58,15 @@ def _find_sign(dump: Dump, view: SchedulerView, resource: str) -> str:
     """Return why the plugin seems to be on, or "" if it doesn't or if no taint is named after the resource."""
     if not any(taint.key == resource for node in dump.nodes for taint in node.taints):
         return ""
-    users = [
-        pod for pod in dump.pods.values() if pod.resource_version and resource in _extended_resources(pod)
-    ]
+    with_devices = [pod for pod in dump.pods.values() if pod.resource_version and _extended_resources(pod)]
+    users = [pod for pod in with_devices if resource in _extended_resources(pod)] or with_devices
     if users:  # the plugin would have changed the newest pod, even if it was turned on after the others
         newest = max(users, key=lambda pod: pod.creation_timestamp or 0)
-        has_toleration = _toleration_for(resource) in newest.tolerations
-        return f"{key_of(newest)} has exactly that toleration" if has_toleration else ""
+        names = [resource] if resource in _extended_resources(newest) else _extended_resources(newest)
+        if all(_toleration_for(name) in newest.tolerations for name in names):
+            return f"{key_of(newest)} has exactly such a toleration"
+        if resource in names:
+            return ""
     is_managed = MANAGED_VERSION.search(f"{view.rules.detected} {dump.version}") or any(
         key.startswith(AKS_LABEL_PREFIX) for node in dump.nodes[:5] for key in node.labels
     )

@@ -10,7 +10,7 @@ from kubedev.api.objects import Pod
 from kubedev.scheduler.event_handlers import FINISHED_PHASES
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.kinds import KINDS, Kind
-from kubedev.tools.dump.missing_kinds import Inventory
+from kubedev.tools.dump.missing_kinds import Inventory, reported_pods
 from kubedev.tools.dump.scheduler_view import LoadedCluster
 from kubedev.tools.dump.select_pods import SelectedPod, all_waiting
 from kubedev.tools.dump.sources import DumpError
@@ -28,6 +28,11 @@ WORKLOAD_KINDS: Mapping[str, Kind] = {
 }
 POD_PREFIXES = ("pod", "pods", "po")
 MAX_OWNER_DEPTH = 4
+ENDINGS = {
+    **dict.fromkeys(("Complete", "Completed", "SuccessCriteriaMet"), "completed"),
+    **dict.fromkeys(("Failed", "FailureTarget"), "failed"),
+}
+"""The conditions after which a workload creates no more pods."""
 Key = tuple[str, str, str]
 """An object's kind, namespace and name."""
 
@@ -69,7 +74,7 @@ def select_workload(
     """
     dump = cluster.dump
     word, slash, name = argument.partition("/")
-    if not slash or word in POD_PREFIXES or (prefer_pod and argument in dump.pods):
+    if not slash or word.lower() in POD_PREFIXES or (prefer_pod and argument in dump.pods):
         return None
     kind, custom = kind_named(word), word.lower().partition(".")[0]
     members: dict[Key, list[Pod]] = {key: [] for key in dump.documents if key[0] != "ResourceQuota"}
@@ -79,6 +84,9 @@ def select_workload(
             owners[siblings] = list(dict.fromkeys(_owners_of(dump, pod)))
         for owner in owners[siblings]:
             members.setdefault(owner, []).append(pod)
+    for child in [key for key in dump.documents if key[2].startswith(f"{name}-")]:
+        for owner in _owners_in(dump, child):  # a ReplicaSet reveals its Deployment, even without pods
+            members.setdefault(owner, [])
     same_kind = [key for key in members if key[0] == kind or custom in (key[0].lower(), f"{key[0].lower()}s")]
     if not kind and not same_kind:
         return None
@@ -117,15 +125,25 @@ def _owners_of(dump: Dump, pod: Pod) -> Iterator[Key]:
         children, owners = owners, []
         for kind, namespace, name in children:
             prefix, _dash, suffix = name.rpartition("-")
-            if read := dump.documents.get((kind, namespace, name)):
-                references = Fields.of(read()).child("metadata").children("ownerReferences")
-                owners += ((one.text("kind"), namespace, one.text("name")) for one in references)
+            if (kind, namespace, name) in dump.documents:
+                owners += _owners_in(dump, (kind, namespace, name))
             elif kind == "ReplicaSet" and suffix == pod.labels.get("pod-template-hash"):
                 owners.append(("Deployment", namespace, prefix))
             elif kind == "Job" and re.fullmatch(
                 r"\d{8}", suffix
             ):  # the scheduled time, in minutes since 1970
                 owners.append(("CronJob", namespace, prefix))
+
+
+def _owners_in(dump: Dump, key: Key) -> list[Key]:
+    references = Fields.of(dump.documents[key]()).child("metadata").children("ownerReferences")
+    return [(one.text("kind"), key[1], one.text("name")) for one in references]
+
+
+def _children_of(dump: Dump, key: Key, kind: str) -> dict[Key, Fields]:
+    """Return the ReplicaSets or the Jobs that a workload owns."""
+    nearby = (other for other in dump.documents if other[:2] == (kind, key[1]) and other != key)
+    return {one: Fields.of(dump.documents[one]()) for one in nearby if key in _owners_in(dump, one)}
 
 
 def _summarize(cluster: LoadedCluster, key: Key, pods: list[Pod]) -> SelectedWorkload:
@@ -137,10 +155,12 @@ def _summarize(cluster: LoadedCluster, key: Key, pods: list[Pod]) -> SelectedWor
     lines = [f"{title} has {format_count(len(active), 'active pod')}, with {unscheduled} waiting for a node."]
     doubts, blocked_by = [], ""
     wanted = _wanted_pods(kind, fields) if read else None
-    if ended := next(filter(None, (_condition(fields, one) for one in ("Complete", "Failed"))), None):
-        lines.append(
-            f"It has {'completed' if ended.text('type') == 'Complete' else 'failed'}, so it creates no pods."
-        )
+    replica_sets = [] if kind == "Job" else list(_children_of(dump, key, "ReplicaSet").values())
+    if replica_sets and not read:
+        wanted = sum(one.child("spec").integer("replicas", 1) for one in replica_sets)
+    failures = list(filter(None, (_condition(one, "ReplicaFailure") for one in (fields, *replica_sets))))
+    if ending := next((word for name, word in ENDINGS.items() if _condition(fields, name)), ""):
+        lines.append(f"It has {ending}, so it creates no pods.")
     elif fields.child("spec").boolean("suspend") or fields.child("spec").child("runPolicy").boolean(
         "suspend"
     ):
@@ -148,12 +168,22 @@ def _summarize(cluster: LoadedCluster, key: Key, pods: list[Pod]) -> SelectedWor
         lines.append("It is suspended, so it creates no pods until `suspend` is false.")
         if queue := fields.child("metadata").text_map("labels").get(KUEUE_LABEL):
             lines.append(f"Kueue resumes it when the queue {queue} admits it. Check `kubectl get workloads`.")
-    elif failures := _creation_failures(dump, key):
-        blocked_by = "quota" if "quota" in failures[0].lower() else "admission"
-        lines.append(f"Its controller can't create pods: {failures[0]}")
+    elif failures:
+        blocked_by = "quota" if "quota" in failures[0].text("message").lower() else "admission"
+        lines.append(f"Its controller can't create pods: {failures[0].text('message')}")
+    elif job := _blocked_job(cluster, key, pods):
+        blocked_by, doubts = job.summary["blocked_by"], job.doubts
+        lines += job.summary["lines"]
+    elif not active and fields.child("status").values.get("active") and kind == "CronJob":
+        doubts.append(f"{title} has an active Job without pods. {_how_to_add(cluster, 'Job')}".strip())
     elif wanted is not None and len(active) < wanted:
         lines.append(f"It should have {format_count(wanted, 'pod')}.")
-        if quotas := list(describe_exceeded_quotas(dump, _template_pod(fields, namespace))):
+        reported = sum(reported_pods(one.child("status")) for one in replica_sets or [fields])
+        if reported > len(active):
+            doubts.append(
+                f"{title} reports {format_count(reported, 'pod')}, but the input has {len(active)}."
+            )
+        if quotas := list(describe_exceeded_quotas(dump, _template_pod(fields, namespace))) if read else []:
             blocked_by, lines = "quota", [*lines, *(text for text, _ in quotas)]
             if not any(is_sure for _, is_sure in quotas):
                 doubts.append("kubedev doesn't check which pods a ResourceQuota's scopes cover.")
@@ -197,36 +227,21 @@ def _wanted_pods(kind: str, workload: Fields) -> int | None:
         parallelism, succeeded = spec.integer("parallelism", 1), status.integer("succeeded")
         if _condition(workload, "Complete") or (succeeded and not spec.has("completions")):
             return 0
-        return max(0, min(parallelism, spec.integer("completions", parallelism) - succeeded))
+        ranges = re.findall(r"(\d+)(?:-(\d+))?", status.text("failedIndexes"))  # these are never retried
+        failed = sum(int(last or first) - int(first) + 1 for first, last in ranges)
+        return max(0, min(parallelism, spec.integer("completions", parallelism) - succeeded - failed))
     if kind == "DaemonSet":
         return status.optional_integer("desiredNumberScheduled")
     return spec.integer("replicas", 1) if kind == "Deployment" or kind in KINDS else None
 
 
-def _creation_failures(dump: Dump, key: Key) -> list[str]:
-    """Return the errors that a workload, or the ReplicaSets or Jobs that it owns, ran into while creating pods."""
-    messages = []
-    for (kind, namespace, name), read in dump.documents.items():
-        if (kind, namespace, name) != key and (namespace != key[1] or kind not in ("ReplicaSet", "Job")):
-            continue
-        fields = Fields.of(read())
-        owners = fields.child("metadata").children("ownerReferences")
-        is_child = any((one.text("kind"), namespace, one.text("name")) == key for one in owners)
-        if (is_child or (kind, namespace, name) == key) and (failure := _condition(fields, "ReplicaFailure")):
-            messages.append(failure.text("message"))
-        elif is_child and kind == "Job" and _is_stalled(fields):
-            messages += (
-                text
-                for text, is_sure in describe_exceeded_quotas(dump, _template_pod(fields, namespace))
-                if is_sure
-            )
-    return messages
-
-
-def _is_stalled(job: Fields) -> bool:
-    """Return whether a Job should have pods but has none."""
-    has_pods = job.child("status").integer("active")
-    return bool(_wanted_pods("Job", job)) and not has_pods and not _condition(job, "Failed")
+def _blocked_job(cluster: LoadedCluster, key: Key, pods: list[Pod]) -> SelectedWorkload | None:
+    """Return the summary of the first Job that a CronJob or a JobSet owns and that can't create its pods."""
+    for job in _children_of(cluster.dump, key, "Job") if key[0] != "Job" else ():
+        members = [pod for pod in pods if any(owner.name == job[2] for owner in pod.owner_references)]
+        if (found := _summarize(cluster, job, members)).summary["blocked_by"]:
+            return found
+    return None
 
 
 def _template_pod(workload: Fields, namespace: str) -> Pod:

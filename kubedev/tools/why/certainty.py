@@ -8,6 +8,7 @@ may lack some kind of object, or the pod may use a feature that kubedev doesn't 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import Any, NamedTuple
 
 from kubedev.api.objects import Pod
@@ -18,7 +19,8 @@ from kubedev.tools.dump.detect_version import VersionRules
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.missing_kinds import Inventory
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why._newer_rules import describe_changed_rules
+from kubedev.tools.why._lifecycle_taints import describe_lifecycle_taints
+from kubedev.tools.why._newer_rules import describe_changed_rules, find_gaps_in_device_classes
 from kubedev.tools.why._repeated_rejections import describe_repeated_rejections
 from kubedev.tools.why._toleration_plugin import describe_added_tolerations
 from kubedev.tools.why.amounts import amounts_by_name
@@ -91,7 +93,8 @@ def collect_caveats(
     missing_doubts: list[str] = []
     for verdict in verdicts:
         pod = verdict.pod
-        gaps = list(inventory.for_pod(pod, bool(verdict.node), is_new=not pod.resource_version))
+        gaps = [] if verdict.node else find_gaps_in_device_classes(view, inventory, pod)
+        gaps += inventory.for_pod(pod, bool(verdict.node), is_new=not pod.resource_version)
         gaps += inventory.for_preemption() if verdict.preempts else []
         missing += (gap.sentence for gap in gaps)
         # The real scheduler saw everything, so if it gave the same reasons, the missing kinds made no difference.
@@ -119,8 +122,10 @@ def collect_caveats(
         *(sentence for sentence, is_ongoing in rejections if is_ongoing),
         *missing_doubts,
     )
+    chosen_nodes = filter(None, map(view.node, dict.fromkeys(one.node for one in verdicts)))
     notes = (
         *dump.notes,
+        *islice((line for info in chosen_nodes for line in describe_lifecycle_taints(info.node)), 4),
         *scheduler_notes,
         *(sentence for sentence, _ in (*extender_notes, *rejections)),
         view.rules.describe_mismatch(),

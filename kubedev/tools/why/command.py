@@ -177,11 +177,12 @@ def _select_pods(cluster: LoadedCluster, name: str, options: argparse.Namespace)
     if not name:
         return [one for one in all_waiting(dump) if namespace in ("", one.pod.namespace)]
     prefix, slash, rest = name.partition("/")
-    if slash and prefix in POD_PREFIXES and name not in dump.pods:
+    if slash and prefix.lower() in POD_PREFIXES and name not in dump.pods:
         name = rest
     elif slash and options.namespace not in ("", prefix):
         raise DumpError(
-            f"{name} is in a different namespace than --namespace={options.namespace}. Leave out one of the two."
+            f"{name} is in a different namespace than --namespace={options.namespace}. Leave out one of the two. "
+            f"If {prefix} is a kind, it isn't a workload that has pods in the input."
         )
     key = f"{namespace}/{name}" if namespace and "/" not in name else name
     if options.live and "/" in key and key not in dump.pods:

@@ -15,7 +15,12 @@ from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why._other_gpus import describe_free_device_classes, describe_free_gpu_resources, is_gpu
+from kubedev.tools.why._other_gpus import (
+    GPU_DRIVER,
+    describe_free_device_classes,
+    describe_free_gpu_resources,
+    is_gpu,
+)
 from kubedev.tools.why.rejection_groups import Group
 from kubedev.tools.why.remedies.change import fits_without
 from kubedev.tools.why.remedies.other_resources import describe_sibling, free_siblings
@@ -113,12 +118,18 @@ def detect_sibling_resources(view: SchedulerView, groups: Sequence[Group]) -> It
 def detect_other_gpus(view: SchedulerView, groups: Sequence[Group]) -> Iterator[Finding]:
     """Recognize free GPUs that come from another vendor, or that are offered in a way that the pod doesn't use."""
     short = set(filter(is_gpu, {cause.resource for group in groups for cause in group.causes}))
-    claims_gpus = any("gpu" in one.counts.device_class for group in groups for one in group.device_requests)
+    claims_gpus = any(
+        GPU_DRIVER.search(one.counts.device_class) for group in groups for one in group.device_requests
+    )
     if short and (lines := list(describe_free_device_classes(view))):
-        heading = "These GPUs are offered through Dynamic Resource Allocation, so a pod needs a ResourceClaim for them:"
+        heading = (
+            "These devices come from Dynamic Resource Allocation, so a pod needs a ResourceClaim for them:"
+        )
         yield Finding("device class", (heading, *lines))
     if (short or claims_gpus) and (lines := list(describe_free_gpu_resources(view, short))):
-        heading = "These GPUs are free under other resource names. They may need a different image or driver:"
+        heading = (
+            "These devices are free under other resource names. They may need a different image or driver:"
+        )
         yield Finding("other gpus", (heading, *lines))
 
 

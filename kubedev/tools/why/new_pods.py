@@ -32,9 +32,9 @@ def warn_about_double_counting(dump: Dump, unschedulable: Iterable[Pod]) -> Iter
     if not new_pods:
         return
     running_workloads = {
-        _workload_of(pod) for pod in dump.pods.values() if pod.node_name and pod.phase not in FINISHED_PHASES
+        workload_of(pod) for pod in dump.pods.values() if pod.node_name and pod.phase not in FINISHED_PHASES
     }
-    for namespace, kind, name in dict.fromkeys(map(_workload_of, new_pods)):
+    for namespace, kind, name in dict.fromkeys(map(workload_of, new_pods)):
         if (namespace, kind, name) in running_workloads:
             yield (
                 f"{kind} {namespace}/{name} is already running. kubedev counted the manifest's pods in addition to "
@@ -53,7 +53,7 @@ def awaits_admission(dump: Dump, pod: Pod) -> bool:
     return _is_new(dump, pod) and key_of(pod) not in dump.server_admitted
 
 
-def _workload_of(pod: Pod) -> tuple[str, str, str]:
+def workload_of(pod: Pod) -> tuple[str, str, str]:
     """Return the namespace, kind and name of the object that a user would apply to get this pod."""
     owner = next((one for one in pod.owner_references if one.controller), None)
     if owner is None:

@@ -16,7 +16,7 @@ from kubedev.api.names import label_value_problems
 from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.selectors import Taint, Toleration
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why._lifecycle_taints import LEAVING, meaning_of
+from kubedev.tools.why._lifecycle_taints import LEAVING, is_initializing, meaning_of
 from kubedev.tools.why.amounts import format_amount
 from kubedev.tools.why.rejection_details import similar_names, volume_claim_names, with_claim
 from kubedev.tools.why.rejection_groups import Group, count_unhealthy
@@ -68,9 +68,7 @@ def propose_changes(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) ->
 
 def propose_tolerations(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[ProposedChange]:
     """Propose a toleration for each taint that blocks the pod, unless it says that the node can't run pods."""
-    for taint in dict.fromkeys(group.taint for group in groups if group.taint):
-        if meaning_of(taint.key):
-            continue
+    for taint in dict.fromkeys(filter(None, (reserving_taint(view, group) for group in groups))):
         exact = "" if label_value_problems(taint.value) else taint.value
         operator = "Equal" if exact else "Exists"
         added = Toleration(taint.key, operator, exact, taint.effect)
@@ -87,6 +85,14 @@ def propose_tolerations(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
         )
 
 
+def reserving_taint(view: SchedulerView, group: Group) -> Taint | None:
+    """Return the taint that blocks the pod in a group, unless it may mean that the nodes can't run pods."""
+    if group.taint is None or meaning_of(group.taint.key):
+        return None
+    nodes = filter(None, map(view.node, group.nodes))
+    return None if all(is_initializing(info.node) for info in nodes) else group.taint
+
+
 def with_toleration(pod: Pod, added: Toleration) -> Pod:
     """Return a copy of the pod with one more toleration."""
     return replace(pod, tolerations=(*pod.tolerations, added))
@@ -101,8 +107,8 @@ def propose_removing_taints(
     node from this group, we pick the group's closest node.
     """
     for group in groups:
-        taint = group.taint
-        if taint is None or taint.key.startswith("node.kubernetes.io/") or meaning_of(taint.key):
+        taint = reserving_taint(view, group)
+        if taint is None or taint.key.startswith("node.kubernetes.io/"):
             continue
         added = Toleration(taint.key, "Exists", "", taint.effect)
         name = view.decide(with_toleration(pod, added), preempting=False).node_name

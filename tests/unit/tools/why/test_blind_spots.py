@@ -112,6 +112,30 @@ def test_pods_on_nodes_that_are_not_in_the_dump(why, cpu, phase, certain):
     assert mentions(report["missing"], "zq-elsewhere") == (phase == "Running")
 
 
+@pytest.mark.parametrize("count", [0, 2])
+@pytest.mark.parametrize("kind", ["StatefulSet", "ResourceQuota"])
+def test_a_status_that_counts_pods_in_a_namespace_without_any(why, kind, count):
+    api, status = (
+        ("v1", {"used": {"pods": str(count)}}) if "Quota" in kind else ("apps/v1", {"replicas": count})
+    )
+    owner = stored(make(kind, "zq-db", api, spec={}, status=status), namespace="zq-team")
+    assert why(node("worker"), pod("web"), owner)["certain"] == (count == 0)
+
+
+@pytest.mark.parametrize("dns_node", ["", "worker"])
+def test_a_real_cluster_without_running_pods(why, dns_node):
+    worker = versioned("v1.34.3", node("worker"), containerRuntimeVersion="zq://2")
+    dns = stored(pod("dns", dns_node), namespace="kube-system")
+    assert why(worker, stored(pod("web")), dns)["certain"] == bool(dns_node)
+
+
+def test_claims_from_only_one_namespace(why):
+    stranger = stored(claimant("stranger", "b")[0], namespace="zq-team")
+    objects = node("worker"), CLASS, devices("worker", "a", "b"), *claimant("first", "a"), *claimant("web")
+    assert why(*objects)["certain"]
+    assert not why(*objects, stranger)["certain"]
+
+
 # Admission
 
 
@@ -131,6 +155,13 @@ def gpu_user(*tolerations, **spec):
 def test_signs_of_extended_resource_toleration(why_new, version, others, certain):
     report = why_new(versioned(version, tainted("worker", GPU, gpu="2")), *others)
     assert (report["pods"][0]["scheduled"], report["certain"]) == (False, certain)
+
+
+def test_a_pod_with_another_device_reveals_the_plugin(why_new):
+    tpu = "google.com/tpu"
+    spec = {"tolerations": [{"key": tpu, "operator": "Exists", "effect": "NoSchedule"}]}
+    user = stored(pod("user", "worker", spec, **{tpu: "1"}))
+    assert not why_new(tainted("worker", GPU, gpu="2", **{tpu: "1"}), user)["certain"]
 
 
 def test_the_added_toleration_is_no_doubt_if_it_would_not_help(why_new):
@@ -183,6 +214,8 @@ ISTIO = stored(make("Namespace", "default"), labels={"istio-injection": "enabled
         ([stored(gpu_user(), annotations={"autopilot.gke.io/resource-adjustment": "{}"})], {}, False),
         ([stored(gpu_user(), annotations={"vpaUpdates": "another workload"})], {}, True),
         ([gpu_user()], {}, True),
+        ([stored(make("Namespace", "default"), labels={"kuma.io/sidecar-injection": "enabled"})], {}, False),
+        ([make("ClusterPolicy", "zq-defaults", "kyverno.io/v1")], {}, False),
     ],
 )
 def test_signs_of_a_webhook(why_new, others, new, certain):
@@ -210,6 +243,19 @@ def test_invalid_references_are_rejected(why_new, new, message):
     assert message in why_new(node("worker", gpu="1"), **new)
 
 
+@pytest.mark.parametrize(("path", "message"), [("/a", "must be unique"), ("", "Required value")])
+def test_each_mount_needs_its_own_path(why_new, path, message):
+    mounts = [{"name": "data", "mountPath": one} for one in ("/a", path)]
+    spec = {"volumes": [{"name": "data", "emptyDir": {}}]}
+    error = why_new(node("worker", gpu="1"), spec=spec, container={"volumeMounts": mounts})
+    assert mentions(error, "volumeMounts[1].mountPath", message)
+
+
+def test_a_projected_secret_needs_a_valid_name(why_new):
+    volumes = [{"name": "keys", "projected": {"sources": [{"secret": {"name": "My_Keys"}}]}}]
+    assert mentions(why_new(node("worker", gpu="1"), spec={"volumes": volumes})["uncertain"], "My_Keys")
+
+
 def test_a_volume_that_can_never_be_mounted_is_a_doubt(why_new):
     volumes = [{"name": "keys", "secret": {"secretName": "My_Keys"}}]
     assert mentions(why_new(node("worker", gpu="1"), spec={"volumes": volumes})["uncertain"], "My_Keys")
@@ -225,6 +271,32 @@ def test_a_lifecycle_taint_is_explained_but_never_tolerated_or_removed(why, key)
     moves = [move for remedy in report["remedies"] for move in remedy["moves"]]
     assert "node more" in [move["kind"] for move in moves]
     assert not any(key in move["what"] + move["how"] for move in moves)
+
+
+@pytest.mark.parametrize(
+    ("key", "labels", "is_safe"),
+    [
+        ("autoscaling.cast.ai/draining", [], False),
+        ("cni.istio.io/not-ready", [], False),
+        ("weave.works/kured-node-reboot", [], False),
+        ("kubernetes.azure.com/scalesetpriority", [], True),
+        ("startup.example.com/dedicated", [], True),
+        ("example.com/cache", ["registered"], False),
+        ("example.com/cache", ["registered", "initialized"], True),
+    ],
+)
+def test_an_unlisted_taint_is_judged_by_its_name_and_its_node(tmp_path, key, labels, is_safe):
+    worker = stored(tainted("worker", key), labels={f"karpenter.sh/{name}": "true" for name in labels})
+    (report,) = cluster_from(dump(tmp_path, worker, pod("web"))).why("web")["pods"]
+    suggested = {kind for moves in kinds(report) for kind in moves}
+    assert ("toleration" in suggested, "taint gone" in suggested) == (is_safe, is_safe)
+
+
+def test_a_pod_that_tolerates_a_dying_node_gets_a_note(why):
+    web = pod("web", spec={"tolerations": [{"operator": "Exists"}]})
+    report = why(tainted("worker", "karpenter.sh/disrupted"), web)
+    assert report["certain"]
+    assert mentions(report["notes"], "worker", "Karpenter")
 
 
 def test_only_a_node_that_stays_is_worth_repairing(why):
@@ -263,6 +335,16 @@ def rejected(name, gpus="4"):
 def test_a_node_that_keeps_rejecting_similar_pods(why, others, certain, is_mentioned):
     report = why(node("worker", gpu="8"), pod("web", gpu="4"), *others)
     assert (report["certain"], mentions(report["notes"], "TopologyAffinityError")) == (certain, is_mentioned)
+
+
+@pytest.mark.parametrize("owner", ["trainer", "other"])
+def test_a_rejection_of_a_setting_only_matters_to_the_same_workload(why, owner):
+    def member(obj, name):
+        return stored(obj, ownerReferences=[{"kind": "Job", "name": name, "controller": True}])
+
+    status = {"phase": "Failed", "reason": "SysctlForbidden"}
+    failed = [member(pod(name, "worker", status=status), owner) for name in ("first", "second")]
+    assert why(node("worker"), member(pod("web"), "trainer"), *failed)["certain"] == (owner == "other")
 
 
 CLASS = make(
@@ -320,7 +402,9 @@ def test_a_smaller_claim_is_suggested(why):
     [
         ("amd.com/gpu", [node("other", **{"amd.com/cpx_nps4": "8"})], "sibling resource", "amd.com/cpx_nps4"),
         (GPU, [node("other", **{"amd.com/gpu": "8"})], "other gpus", "amd.com/gpu"),
+        (GPU, [node("other", **{"google.com/tpu": "4"})], "other gpus", "google.com/tpu"),
         (GPU, [CLASS, devices("worker", "a")], "device class", DRIVER),
+        (GPU, [devices("worker", "a")], "device class", DRIVER),
         (GPU, [CLASS, devices("worker", "a"), *claimant("holder", "a")], None, ""),
         (GPU, [node("other", **{"rdma/hca": "8", "nvidia.com/gpumem": "80"})], None, ""),
     ],
@@ -340,6 +424,21 @@ def test_a_class_is_only_said_not_to_exist_if_classes_are_in_the_dump(why, has_c
 
 
 # Newer clusters
+
+
+@pytest.mark.parametrize(
+    ("version", "gpus", "others", "certain"),
+    [
+        ("v1.36.1-gke.1", "0", [], False),
+        ("v1.35.1-gke.1", "0", [], True),
+        ("v1.36.1-gke.1", "1", [], True),
+        ("v1.36.1-gke.1", "0", [CLASS], True),
+    ],
+)
+def test_a_device_class_may_provide_a_resource_from_1_36(why, version, gpus, others, certain):
+    report = why(versioned(version, node("worker", gpu=gpus)), pod("web", gpu="2"), *others)
+    assert report["certain"] == certain
+    assert certain or version in repr(report).splitlines()[0]
 
 
 @pytest.mark.parametrize("version", ["v1.34.3", "v1.36.1"])

@@ -73,6 +73,8 @@ def test_the_waiting_pods_are_found_through_their_owners(why, argument, kind, ow
         ([job(), quota("3", scopes=["Terminating"])], 1, "quota", False),
         ([job(), quota("2")], 1, "unknown", False),
         ([job(condition("Complete")), quota("4")], 0, "", True),
+        ([job(condition("FailureTarget")), quota("4")], 0, "", True),
+        ([job({"active": 1}), quota("4")], 1, "quota", False),
         ([job(), quota("4"), owned(pod("first", "worker"), "Job", "tune")], 0, "", True),
     ],
 )
@@ -98,6 +100,43 @@ def test_a_deployment_reports_the_error_of_its_replica_set(tmp_path):
     ).why("deploy/web")
     assert report["workload"]["blocked_by"] == "quota"
     assert QUOTA_ERROR in repr(report)
+
+
+@pytest.mark.parametrize(
+    ("status", "pods", "blocked_by"),
+    [
+        (condition("ReplicaFailure", QUOTA_ERROR), [], "quota"),
+        ({"replicas": 1}, [pod("web-1", "worker")], ""),
+    ],
+)
+def test_a_deployment_is_known_through_its_replica_sets(why, status, pods, blocked_by):
+    replica_set = make("ReplicaSet", "web-abc", "apps/v1", spec={"replicas": 1}, status=status)
+    members = [owned(one, "ReplicaSet", "web-abc") for one in pods]
+    _, report = why([owned(replica_set, "Deployment", "web"), *members], "deploy/web")
+    workload = report["workload"]
+    assert (workload["wanted"], workload["blocked_by"], report["certain"]) == (1, blocked_by, True)
+
+
+@pytest.mark.parametrize(
+    ("jobs", "others", "blocked_by", "certain"),
+    [
+        ([job(suspend=True)], [], "suspension", True),
+        ([job()], [quota("3")], "quota", True),
+        ([job()], [owned(pod("first", "worker"), "Job", "tune")], "", True),
+        ([job()], [], "unknown", False),
+        ([], [], "", False),
+    ],
+)
+def test_a_cron_job_is_blocked_if_its_job_is(why, jobs, others, blocked_by, certain):
+    cron_job = make("CronJob", "nightly", "batch/v1", spec={}, status={"active": [{"name": "tune"}]})
+    _, report = why([cron_job, *(owned(one, "CronJob", "nightly") for one in jobs), *others], "cj/nightly")
+    assert (report["workload"]["blocked_by"], report["certain"]) == (blocked_by, certain)
+
+
+def test_failed_indexes_need_no_pods(why):
+    indexed = job({"failedIndexes": "0,2-3"}, completions=4, parallelism=4)
+    status, report = why([indexed, quota("4"), owned(pod("second", "worker"), "Job", "tune")], "job/tune")
+    assert (status, report["workload"]["wanted"]) == (0, 1)
 
 
 def test_an_existing_pod_wins_over_a_workload(why):
