@@ -167,7 +167,8 @@ def test_controllers_replace_deleted_pods_and_follow_scale(start):
     assert len(both.compare("get pods --no-headers")) == 3
     both.compare("get deployments,statefulsets")
 
-    both.run("delete pods --all")
+    # If the next db-0 appears just before kubectl starts to watch the old one, kubectl waits forever.
+    both.run("delete pods --all --wait=false")
     both.let_time_pass(10)
     assert len(both.compare("get pods --no-headers")) == 3
     both.compare_events("db", "SuccessfulCreate")
