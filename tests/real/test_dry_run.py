@@ -149,6 +149,11 @@ def test_pod_security_violations_match_the_server(cluster, level):
         pod(volumes=[{"name": "data", "configMap": {}}]),
         pod(volumes=[{"name": "data", "secret": {"secretName": "My_Keys"}}]),
         pod(volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "My_Data"}}]),
+        *(
+            pod(container={"volumeMounts": mounts}, volumes=[{"name": "data", "emptyDir": {}}])
+            for mounts in ([{"name": "data"}], [{"name": "data", "mountPath": "/data"}] * 2)
+        ),
+        pod(container={"env": [{"name": "A", "valueFrom": {"configMapKeyRef": {"name": "settings"}}}]}),
         pod(imagePullSecrets=[{"name": "My_Keys"}]),
         pod(subdomain="My_Service"),
     ],
