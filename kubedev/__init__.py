@@ -55,15 +55,23 @@ def __dir__() -> list[str]:
 
 def load_ipython_extension(ipython: Any) -> None:
     """Add the `%kubectl` and `%%kubectl` magics. IPython calls this for `%load_ext kubedev`."""
+    if "kubedev.lab.cluster" not in sys.modules:
+        _import_without_collecting("kubedev.lab.magics")
+    import_module("kubedev.lab.magics").load(ipython)
+    import_module("kubedev.lab._notebook_page").connect()
+
+
+def _import_without_collecting(name: str) -> None:
+    """Import a module that creates many objects and frees few, so that collecting garbage would only waste time."""
     was_collecting = gc.isenabled()
-    gc.disable()  # Importing the simulator creates many objects and frees few, so collecting only wastes time.
+    gc.disable()
     try:
-        magics = import_module("kubedev.lab.magics")
+        import_module(name)
+        gc.freeze()  # Together, these two calls mark all objects as old, so the next collections skip them too.
+        gc.unfreeze()
     finally:
         if was_collecting:
             gc.enable()
-    magics.load(ipython)
-    import_module("kubedev.lab._notebook_page").connect()
 
 
 hook.install(sys.modules[__name__])  # Keep the module paths and names of earlier releases importable.

@@ -28,30 +28,38 @@ def test_import_kubedev(benchmark, measure):
     measure("Startup: import kubedev", ours, Baseline("import dataclasses, json", baseline), at_most=2)
 
 
-FIRST_CELL = """
+FIRST_CELLS = """
 import glob, json, time
 import ipykernel.ipkernel  # A kernel has already imported this.
 from IPython import InteractiveShell
 
 with open(glob.glob("labs/00-*.ipynb")[0], encoding="utf-8") as file:
-    source = next("".join(cell["source"]) for cell in json.load(file)["cells"] if cell["cell_type"] == "code")
+    sources = ["".join(cell["source"]) for cell in json.load(file)["cells"] if cell["cell_type"] == "code"]
 shell = InteractiveShell.instance()
-start = time.process_time()
-shell.run_cell(source).raise_error()
-print(time.process_time() - start)
+start, times = time.process_time(), []
+for source in sources[:2]:  # The second cell shows the first diagram.
+    shell.run_cell(source).raise_error()
+    times.append(time.process_time() - start)
+print(*times)
 """
 
 
-def time_first_cell(folder):
-    """Return the CPU seconds of lab 00's first cell, with the code in this folder, as the best of two runs."""
-    outputs = (subprocess.check_output([sys.executable, "-c", FIRST_CELL], cwd=folder) for _ in range(2))
-    return min(float(output.split()[-1]) for output in outputs)
+def time_first_cells(folder):
+    """Return the CPU seconds until lab 00's first and second cells end, with the code in this folder."""
+    output = subprocess.check_output([sys.executable, "-c", FIRST_CELLS], cwd=folder)
+    return [float(seconds) for seconds in output.split()[-2:]]
 
 
 @pytest.mark.benchmark(group="import")
 def test_first_cell_of_a_lab(benchmark, measure):
     if benchmark.disabled:
         pytest.skip("only runs with --benchmark-enable")
-    before = Baseline(LABEL, time_first_cell(release_folder()))
-    seconds = benchmark.pedantic(time_first_cell, args=(CHECKOUT,), rounds=1)
-    measure("Startup: the first cell of lab 00", seconds, before, at_most=0.5)
+
+    def take_turns():
+        return [time_first_cells(release_folder()) + time_first_cells(CHECKOUT) for _ in range(ROUNDS)]
+
+    old_cell, old_diagram, cell, diagram = map(
+        min, zip(*benchmark.pedantic(take_turns, rounds=1), strict=True)
+    )
+    measure("Startup: the first cell of lab 00", cell, Baseline(LABEL, old_cell), at_most=0.5)
+    measure("Startup: lab 00 until its first diagram", diagram, Baseline(LABEL, old_diagram))
