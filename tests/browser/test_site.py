@@ -229,6 +229,17 @@ def test_startup_modules_are_precompiled(site: SitePage) -> None:
     assert site.run_code(COMPILED) == ["True True True"]
 
 
+COMPLETE = """async (code) => {
+  const { kernel } = window.jupyterapp.shell.currentWidget.sessionContext.session;
+  return (await kernel.requestComplete({ code, cursor_pos: code.length })).content.matches;
+}"""
+
+
+def test_tab_completion_and_syntax_colors_load_on_demand(site: SitePage) -> None:
+    assert site.page.evaluate(COMPLETE, "'gpu'.upper().spl") == ["split", "splitlines"]  # needs jedi
+    assert site.run_code("from pygments.lexers import YamlLexer; print(YamlLexer.name)") == ["YAML"]
+
+
 def test_a_link_leads_to_all_labs(site: SitePage) -> None:
     site.page.get_by_role("link", name="All labs").click()
     expect(site.page.locator(".jp-MarkdownViewer td a")).to_have_count(len(LABS), timeout=SECONDS)

@@ -29,14 +29,14 @@ class LazyPackageFinder:
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
         """Download a module's package and return the module's spec. Return None if there is nothing to download."""
         package = self._by_module.get(name)
-        if path is not None or package is None or not self._download(package):
+        if package is None or not self._download(package):
             return None
         importlib.invalidate_caches()
         MetadataPathFinder.invalidate_caches()
-        return PathFinder.find_spec(name)
+        return PathFinder.find_spec(name, path)
 
     def _download(self, name: str) -> bool:
-        package = self._packages.pop(name, None)
+        package = self._packages.get(name)
         if package is None or hasattr(pyodide_js.loadedPackages, name):
             return False
         for dependency in package["depends"]:
@@ -51,6 +51,7 @@ class LazyPackageFinder:
             )
         site_packages = next(entry for entry in sys.path if entry.endswith("site-packages"))
         zipfile.ZipFile(io.BytesIO(request.response.to_bytes())).extractall(site_packages)
+        del self._packages[name]  # After a failed download, the next import tries again.
         return True
 
 

@@ -83,6 +83,7 @@ class BrowserLab:
         _explain_stale_widgets(out / "lab" / "index.html")
         _add_open_path_script(out / "lab" / "index.html")
         _load_charts_lazily(out / "extensions" / "jupyterlab-plotly")
+        shutil.copyfile(_HERE / "pages" / "theme" / "assets" / "logo.svg", out / "logo.svg")
         labels = {
             name: ui_text(f"site.reset.{name}") for name in ("title", "explanation", "button", "done", "back")
         }
@@ -165,6 +166,7 @@ def _run_jupyterlite(labs: Path, lite: Path, out: Path, kernel: dict[str, object
         "jupyter-lite-schema-version": 0,
         "jupyter-config-data": {
             "appName": "kubedev",
+            "faviconUrl": "./logo.svg",  # JupyterLite's own icon is 300 kB.
             "exposeAppInBrowser": True,  # for open_path.js
             "litePluginSettings": {KERNEL_PLUGIN_ID: kernel},
             "disabledExtensions": [],

@@ -3,8 +3,8 @@
 The website runs its notebooks on Pyodide, a build of Python for the browser. Bytecode is specific to a Python version,
 so this module has to run inside Pyodide while the website is being built.
 
-The bytecode is added to the wheels and to the standard library's ZIP file. The source files are kept, so that
-tracebacks can show them and people can read them.
+The bytecode goes into the wheels and the standard library's ZIP file, where it replaces the source so that visitors
+don't download a module twice. Only kubedev's own source is kept, because the labs show it.
 """
 
 import py_compile
@@ -30,15 +30,31 @@ def precompile_startup_modules(folder: str) -> None:
     stdlib_zip = next(path_entry for path_entry in sys.path if path_entry.endswith(".zip"))
     site_packages = Path(__file__).parents[3]
     for path in (Path(folder, "python_stdlib.zip"), *Path(folder).glob("*.whl")):
-        is_wheel = path.suffix == ".whl"
-        with zipfile.ZipFile(path, "a") as archive:
-            for name in archive.namelist():
-                file = f"{site_packages if is_wheel else stdlib_zip}/{name}"
-                if name.endswith(".py") and (
-                    file in imported_files or name.startswith(FULLY_COMPILED_PACKAGES)
-                ):
-                    entry = zipfile.ZipInfo(cache_from_source(name) if is_wheel else f"{name}c")
-                    archive.writestr(entry, _compile(archive.read(name), file), zipfile.ZIP_DEFLATED)
+        root = site_packages if path.suffix == ".whl" else stdlib_zip
+        with zipfile.ZipFile(path) as archive:
+            bytecode = {
+                name: _compile(archive.read(name), f"{root}/{name}")
+                for name in archive.namelist()
+                if name.endswith(".py")
+                and (f"{root}/{name}" in imported_files or name.startswith(FULLY_COMPILED_PACKAGES))
+            }
+        if bytecode:
+            _store_bytecode(path, bytecode)
+
+
+def _store_bytecode(path: Path, bytecode: dict[str, bytes]) -> None:
+    """Rewrite an archive with the bytecode of some of its source files."""
+    with zipfile.ZipFile(path) as archive:
+        files = {name: archive.read(name) for name in archive.namelist()}
+    for name, content in bytecode.items():
+        if name.startswith("kubedev/"):
+            files[cache_from_source(name)] = content
+        else:
+            del files[name]
+            files[f"{name}c"] = content
+    with zipfile.ZipFile(path, "w") as archive:
+        for name, content in files.items():
+            archive.writestr(zipfile.ZipInfo(name), content, zipfile.ZIP_DEFLATED, 9)
 
 
 def _compile(source: bytes, file: str) -> bytes:

@@ -12,7 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from kubedev._errors import KubedevError
-from kubedev.tools.site.wheels import Wheel, from_file
+from kubedev.tools.site.wheels import Wheel, file_hash, from_file, split_unused
 
 __all__ = [
     "CORE_FILES",
@@ -31,7 +31,20 @@ PYODIDE_URL = "./static/pyodide"
 ENTRY_FILE, LOCK_FILE = "pyodide.mjs", "pyodide-lock.json"
 CORE_FILES = (ENTRY_FILE, "pyodide.asm.mjs", "pyodide.asm.wasm", "python_stdlib.zip", LOCK_FILE)
 DEFERRED_PACKAGES = ("networkx", "plotly", "narwhals", "protobuf")
-"""Packages that are downloaded on first import instead of at startup, because no lab's first diagram needs them."""
+"""Packages that are downloaded on first import instead of at startup, because no lab's first cell needs them."""
+
+_IPYTHON_HELPERS = {
+    "jedi": "jedi",
+    "parso": "parso",
+    "prompt-toolkit": "prompt_toolkit",
+    "pygments": "pygments.lexers",
+    "wcwidth": "wcwidth",
+}
+"""The large packages that IPython uses for tab completion, syntax colors and terminals, by the name of their wheel.
+
+They are also downloaded on first import, unless the installed version of IPython imports them at startup. The rest of
+each wheel still loads at startup, because the kernel insists on installing jedi.
+"""
 
 STARTUP_SCRIPT = "/lib/python{python}/site-packages/kubedev/tools/site/startup.py"
 
@@ -99,7 +112,11 @@ def precompile(target: Path, wheels: Sequence[Wheel], node: str) -> None:
             f"{node} couldn't start Pyodide: {result.stderr.strip()[-1000:]}\n"
             "Install a newer Node.js, or remove it from the PATH to build without precompiling."
         )
-    write_lock(target, [replace(wheel, sha256=from_file(target / wheel.file).sha256) for wheel in wheels])
+    parts = []
+    for wheel in wheels:
+        helper = _IPYTHON_HELPERS.get(wheel.name)
+        parts += split_unused(wheel, target, helper) if helper else [wheel]
+    write_lock(target, [replace(part, sha256=file_hash(target / part.file)) for part in parts])
 
 
 def _startup_packages(wheels: Sequence[Wheel]) -> list[str]:

@@ -8,7 +8,7 @@ import hashlib
 import re
 import zipfile
 from collections.abc import Iterable, Iterator, Set
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from importlib.metadata import Distribution, PackageNotFoundError, distribution
 from pathlib import Path, PurePosixPath
 
@@ -39,6 +39,8 @@ _BROWSER_MARKERS = {
     "extra": "",
 }
 _COMPILED_SUFFIXES = {".so", ".pyd", ".pyc"}
+_UNUSED_FOLDERS = {"tests", "__pycache__", "labextension", "nbextension"}
+"""Folders that we leave out of every package. The site serves JupyterLab's extensions itself."""
 _UNUSED_STUBS = ("jedi/third_party/django-stubs/", "jedi/third_party/typeshed/stubs/")
 """About 5,000 type stub files that we leave out, because they are for packages that the browser doesn't have."""
 _EPOCH = (1980, 1, 1, 0, 0, 0)
@@ -94,7 +96,7 @@ def build_wheel(name: str, folder: Path, python: str) -> Wheel:
         _write(wheel, f"{dist_info}/WHEEL", b"Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n")
         _write(wheel, f"{dist_info}/RECORD", b"")
     return Wheel(
-        name, version, path.name, _sha256(path), tuple(_dependencies(package, python)), tuple(modules)
+        name, version, path.name, file_hash(path), tuple(_dependencies(package, python)), tuple(modules)
     )
 
 
@@ -106,7 +108,27 @@ def from_file(path: Path) -> Wheel:
             PurePosixPath(archive_path).parts[0].removesuffix(".py") for archive_path in wheel.namelist()
         )
     modules = tuple(top for top in top_level_names if not top.endswith((".dist-info", ".data")))
-    return Wheel(canonicalize_name(name), version, path.name, _sha256(path), (), modules)
+    return Wheel(canonicalize_name(name), version, path.name, file_hash(path), (), modules)
+
+
+def split_unused(wheel: Wheel, folder: Path, package: str) -> list[Wheel]:
+    """Move a package such as `pygments.lexers` from a wheel in `folder` to its own archive, and return both.
+
+    Return only the unchanged wheel if the package has bytecode, which means that the kernel imports it at startup.
+    """
+    path, part = folder / wheel.file, folder / f"{package}-{wheel.version}.zip"
+    with zipfile.ZipFile(path) as archive:
+        files = {name: archive.read(name) for name in archive.namelist()}
+    moved = {name for name in files if name.startswith(f"{package.replace('.', '/')}/")}
+    if not moved or any(name.endswith(".pyc") for name in moved):
+        return [wheel]
+    with zipfile.ZipFile(path, "w") as rest, zipfile.ZipFile(part, "w") as separate:
+        for name, content in files.items():
+            _write(separate if name in moved else rest, name, content)
+    return [
+        replace(wheel, modules=tuple(module for module in wheel.modules if module != package)),
+        Wheel(f"{wheel.name}-on-demand", wheel.version, part.name, file_hash(part), (), (package,)),
+    ]
 
 
 def _distribution(name: str) -> Distribution:
@@ -135,7 +157,7 @@ def _files(name: str, package: Distribution) -> Iterator[tuple[str, Path]]:
     for file in package.files or ():
         parts = file.parts
         is_metadata_or_script = parts[0] == ".." or parts[0].endswith((".dist-info", ".pth"))
-        left_out = file.suffix in _COMPILED_SUFFIXES or {"tests", "__pycache__"} & set(parts)
+        left_out = file.suffix in _COMPILED_SUFFIXES or _UNUSED_FOLDERS & set(parts)
         if not (is_metadata_or_script or left_out or str(file).startswith(_UNUSED_STUBS)):
             yield str(file), Path(str(package.locate_file(file)))
 
@@ -152,5 +174,6 @@ def _write(wheel: zipfile.ZipFile, archive_path: str, content: bytes) -> None:
     wheel.writestr(zipfile.ZipInfo(archive_path, _EPOCH), content, zipfile.ZIP_DEFLATED, 9)
 
 
-def _sha256(path: Path) -> str:
+def file_hash(path: Path) -> str:
+    """Return the SHA-256 hash that Pyodide checks a download against."""
     return hashlib.sha256(path.read_bytes()).hexdigest()

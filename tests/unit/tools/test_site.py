@@ -16,7 +16,13 @@ from kubedev.tools.site.pyodide import (
     fetch_lock,
     kernel_settings,
 )
-from kubedev.tools.site.wheels import KUBEDEV_DISTRIBUTION, Wheel, build_wheel, resolve_dependencies
+from kubedev.tools.site.wheels import (
+    KUBEDEV_DISTRIBUTION,
+    Wheel,
+    build_wheel,
+    resolve_dependencies,
+    split_unused,
+)
 from tests.conftest import ROOT
 
 PYTHON = "3.14"
@@ -54,6 +60,24 @@ def test_chart_and_graph_libraries_are_loaded_lazily() -> None:
     options = kernel_settings(wheels, PYTHON, own=True)["loadPyodideOptions"]
     assert isinstance(options, dict)
     assert options["packages"] == ["ipywidgets", KUBEDEV_DISTRIBUTION]
+
+
+def test_an_unused_package_moves_to_its_own_archive(tmp_path: Path) -> None:
+    wheel = build_wheel("parso", tmp_path, PYTHON)
+    before = set(zipfile.ZipFile(tmp_path / wheel.file).namelist())
+    rest, part = split_unused(wheel, tmp_path, "parso.python")
+    kept, moved = (set(zipfile.ZipFile(tmp_path / each.file).namelist()) for each in (rest, part))
+    assert moved == {name for name in before if name.startswith("parso/python/")}
+    assert kept == before - moved
+    assert (rest.modules, part.modules) == (("parso",), ("parso.python",))
+
+
+def test_a_package_that_is_imported_at_startup_stays_in_its_wheel(tmp_path: Path) -> None:
+    wheel = build_wheel("parso", tmp_path, PYTHON)
+    with zipfile.ZipFile(tmp_path / wheel.file, "a") as archive:
+        archive.writestr("parso/python/tree.pyc", b"")
+    assert split_unused(wheel, tmp_path, "parso.python") == [wheel]
+    assert "parso/python/parser.py" in zipfile.ZipFile(tmp_path / wheel.file).namelist()
 
 
 def test_without_a_local_copy_pyodide_is_loaded_from_the_lock_files_address(tmp_path: Path) -> None:
