@@ -56,7 +56,7 @@ def test_first_cell_of_a_lab(benchmark, measure):
         pytest.skip("only runs with --benchmark-enable")
 
     def take_turns():
-        return [time_first_cells(release_folder()) + time_first_cells(CHECKOUT) for _ in range(ROUNDS)]
+        return [time_first_cells(release_folder()) + time_first_cells(CHECKOUT) for _ in range(4)]
 
     old_cell, old_diagram, cell, diagram = map(
         min, zip(*benchmark.pedantic(take_turns, rounds=1), strict=True)
