@@ -4,7 +4,7 @@ The website runs its notebooks on Pyodide, a build of Python for the browser. By
 so this module has to run inside Pyodide while the website is being built.
 
 The bytecode goes into the wheels and the standard library's ZIP file, where it replaces the source so that visitors
-don't download a module twice. Only kubedev's own source is kept, because the labs show it.
+don't download a module twice. kubedev's own source is kept, because the labs show it.
 """
 
 import py_compile
@@ -50,8 +50,9 @@ def _store_bytecode(path: Path, bytecode: dict[str, bytes]) -> None:
         if name.startswith("kubedev/"):
             files[cache_from_source(name)] = content
         else:
-            del files[name]
             files[f"{name}c"] = content
+            if name != "typing.py":  # Without this source, tab completion can't infer some types.
+                del files[name]
     with zipfile.ZipFile(path, "w") as archive:
         for name, content in files.items():
             archive.writestr(zipfile.ZipInfo(name), content, zipfile.ZIP_DEFLATED, 9)
