@@ -45,7 +45,7 @@ KEY_NAMES = words(
     not-ready unreachable unschedulable disk-pressure memory-pressure pid-pressure network-unavailable
     out-of-service uninitialized CriticalAddonsOnly ToBeDeletedByClusterAutoscaler admission
     DeletionCandidateOfClusterAutoscaler shutdown unregistered agent-not-ready disrupted disruption outdated-revision
-    registered initialized balloon-pod-resize draining drain maintenance sidecar-injection sidecarInjectorWebhook
+    registered initialized balloon-pod-resize draining drain sidecar-injection sidecarInjectorWebhook
     impending-node-termination spot-itn enforce istio-injection rev inject enabled gpumem gpumem-percentage gpucores
     dedicated environment group owner pool nodepool nodegroup project purpose role team tenant tier workload
     capacity-type gke-accelerator gke-nodepool gpu.present gpu.product gpu.family gpu.count gpu.memory gpu.replicas

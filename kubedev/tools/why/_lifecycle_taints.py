@@ -69,7 +69,7 @@ GUESSES: Mapping[str, Meaning] = {
         "the node is about to stop, judging by that name", LEAVING
     ),
     "not-?ready|unready|unhealthy|unreachable|unschedulable|uninitiali[sz]ed|start-?up|out-of-|reboot|remediat"
-    "|maintenance|upgrad|for-update|in-?progress": Meaning(
+    "|upgrad|for-update|in-?progress": Meaning(
         "the node can't run pods at the moment, judging by that name",
         "Wait for the node, or add another one.",
     ),
