@@ -47,6 +47,7 @@ class Served:
 
     base: str
     sent: Counter[str]
+    folder: Path
 
 
 class _Files(SimpleHTTPRequestHandler):
@@ -77,7 +78,7 @@ def served(folder: Path) -> Iterator[Served]:
     sent: Counter[str] = Counter()
     server = _Server(("127.0.0.1", 0), partial(_Files, sent, directory=str(folder.parent)))
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    yield Served(f"http://127.0.0.1:{server.server_port}/{folder.name}/", sent)
+    yield Served(f"http://127.0.0.1:{server.server_port}/{folder.name}/", sent, folder)
     server.shutdown()
     server.server_close()
 

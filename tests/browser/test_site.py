@@ -119,6 +119,21 @@ def test_every_internal_link_resolves(page: Page, server: Served) -> None:
     assert {"solutions.html", "search.html", "labs/docs/website.html"} <= reached
 
 
+READ_ICON = """async (url) => {
+  const parsed = new DOMParser().parseFromString(await (await fetch(url)).text(), "text/html");
+  const icon = parsed.querySelector("head link[rel=icon]")?.getAttribute("href");
+  return icon ? (await fetch(new URL(icon, url))).ok : false;
+}"""
+
+
+def test_every_page_names_an_icon_before_its_scripts_run(page: Page, server: Served) -> None:
+    """Otherwise, a browser may ask for /favicon.ico, which is outside the site."""
+    page.goto("index.html")
+    names = {file.relative_to(server.folder).as_posix() for file in server.folder.rglob("*.html")}
+    assert {"lab/index.html", "reset.html", f"slides/{LABS[0].stem}.html"} <= names
+    assert [name for name in sorted(names) if not page.evaluate(READ_ICON, server.base + name)] == []
+
+
 def test_a_reader_steps_a_tour_and_answers_a_question_without_the_network(page: Page) -> None:
     page.goto("index.html")
     page.get_by_role("link", name="Read", exact=True).click()

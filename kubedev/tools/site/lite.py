@@ -83,7 +83,7 @@ class BrowserLab:
         _explain_stale_widgets(out / "lab" / "index.html")
         _add_open_path_script(out / "lab" / "index.html")
         _load_charts_lazily(out / "extensions" / "jupyterlab-plotly")
-        shutil.copyfile(_HERE / "pages" / "theme" / "assets" / "logo.svg", out / "logo.svg")
+        _add_icon(out)
         labels = {
             name: ui_text(f"site.reset.{name}") for name in ("title", "explanation", "button", "done", "back")
         }
@@ -106,6 +106,18 @@ def _add_open_path_script(page: Path) -> None:
     """Add open_path.js. Once the window layout has been restored, that script opens the notebook named in the URL."""
     script = f"<script>{(_HERE / 'open_path.js').read_text('utf-8')}</script>"
     page.write_text(page.read_text("utf-8").replace("<head>", f"<head>{script}", 1), "utf-8")
+
+
+def _add_icon(site: Path) -> None:
+    """Name the site's icon in each of JupyterLite's pages.
+
+    JupyterLite adds it only after fetching its settings. By then, a browser may have asked for /favicon.ico, which
+    is outside a site that is served under a sub-path.
+    """
+    shutil.copyfile(_HERE / "pages" / "theme" / "assets" / "logo.svg", site / "logo.svg")
+    for page in site.rglob("index.html"):
+        link = f'<link rel="icon" href="{"../" * len(page.parent.relative_to(site).parts)}logo.svg">'
+        page.write_text(page.read_text("utf-8").replace("<head>", f"<head>{link}", 1), "utf-8")
 
 
 def _load_charts_lazily(extension: Path) -> None:

@@ -56,9 +56,10 @@ _CARD = re.compile(r'<div class="kdl[^"]*" data-kubedev="([\w-]+)"')
 _KUBECTL = re.compile(r"^\s*%%?kubectl\b", re.M)
 _WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
 CHART_MIME = "application/vnd.plotly.v1+json"
+# The empty icon keeps a browser from asking the deck's host for /favicon.ico.
 _PAGE = """<!DOCTYPE html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>{title}</title>
-<style>{styles}</style></head>
+<link rel="icon" href="data:,"><style>{styles}</style></head>
 <body class="kd" data-title="{title}" data-minutes="{minutes}">
 <div class="reveal"><div class="slides">{sections}</div></div>
 <nav><button aria-label="{back}">‹</button><output></output><button aria-label="{forward}">›</button></nav>
