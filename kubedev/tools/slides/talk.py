@@ -382,3 +382,11 @@ class _Planner:
                 "so its headline tag was ignored. "
                 "Edit the tag to quote a few words from the sentence that you want as the headline"
             )
+        # Without its output, a cell hasn't been run, and there is nothing to compare with.
+        if cell.cell_type == "code" and (output := _plain_text_output(cell)):
+            self.warnings += (
+                f"cell {cell.get('id', index)}: neither its code nor its output contains {phrase!r}, "
+                "so its highlight tag was ignored. Edit the tag to quote the words exactly"
+                for phrase in _tag_values(cell, "highlight")
+                if phrase not in f"{cell.source}\n{output}"
+            )

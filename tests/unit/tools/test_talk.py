@@ -93,6 +93,13 @@ def test_a_tag_picks_a_sentence_and_a_stale_tag_is_reported():
     assert "is empty" in warning
 
 
+def test_a_highlight_that_matches_nothing_is_reported():
+    cell = code("x", "web Pending", "highlight:Pending", "highlight:Running")
+    (warning,) = plan_talk(notebook(text("## Pods"), cell), HERE).warnings
+    assert cell.id in warning
+    assert "Running" in warning
+
+
 def test_cells_can_be_left_out_or_put_on_a_slide():
     table = text(
         "## Classes\n\nThere are two.\n\n| A | B |\n| - | - |\n| 1 | 2 |", "talk:show", "headline:two"
