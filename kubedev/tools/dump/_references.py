@@ -10,6 +10,7 @@ from kubedev.api.field_reader import Fields
 from kubedev.api.names import dns_label_problems, dns_subdomain_problems
 from kubedev.api.objects import Pod
 from kubedev.api.parsing.pasted_text import Remarks
+from kubedev.api.unmodeled import VOLUME_FIELDS
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.sources import DumpError
 
@@ -18,7 +19,7 @@ VOLUME_REFERENCES = {"configMap": "name", "secret": "secretName", "persistentVol
 
 
 def check_references(pods: Iterable[Pod], remarks: Remarks) -> None:
-    """Raise DumpError if the API server would reject a reference. Add a doubt for one that can never be resolved."""
+    """Raise DumpError if the API server would reject a reference. Add a doubt for one that can never work."""
     for pod in pods:
         spec = Fields.of(pod.manifest).child("spec")
         # A StatefulSet adds volumes that aren't in its template.
@@ -28,6 +29,12 @@ def check_references(pods: Iterable[Pod], remarks: Remarks) -> None:
                 f'the API server would reject a pod: The Pod "{pod.name}" is invalid: '
                 + "; ".join(f"{one}. Hint: {one.advice}" if one.advice else str(one) for one in problems)
             )
+        for volume in spec.children("volumes"):
+            if len(sources := sorted(filter(volume.has, VOLUME_FIELDS - {"name"}))) > 1:
+                remarks.doubt(
+                    f"In {key_of(pod)}, the volume {volume.text('name')} has {' and '.join(sources)}. "
+                    "The API server rejects a volume with more than one source, so keep only one."
+                )
         for path, name in _unchecked_references(spec):
             if name and dns_subdomain_problems(name):
                 remarks.doubt(

@@ -109,6 +109,12 @@ class Inventory:
                 "Create the dump again, and run `kubectl get` with -A and without a selector.",
                 fits or depends_on_other_pods(pod),
             )
+        elif self._only_node:
+            yield Gap(
+                f"All the running pods in the dump are on node {self._only_node}, although one of them belongs to a "
+                "DaemonSet for every node. Create the dump again without a selector.",
+                fits or depends_on_other_pods(pod),
+            )
         if self._absent_nodes:
             first, *others = self._absent_nodes
             names = f"{first} and {len(others)} more" if others else first
@@ -125,6 +131,12 @@ class Inventory:
                 if self.lacks("PersistentVolumeClaim", pod.namespace):
                     kinds = "PersistentVolumeClaim PersistentVolume StorageClass CSINode"
                     yield from self.find_gaps(kinds, "check the pod's volumes", pod.namespace)
+                elif absent := self._absent_claims.get(pod.namespace):
+                    yield Gap(
+                        f"The PersistentVolumeClaim {pod.namespace}/{absent} is in use but isn't in the dump, so "
+                        "kubedev can't check the pod's volumes. Create the dump again with `pvc` and -A.",
+                        True,
+                    )
             else:
                 yield from self._for_volume(volume_claim, fits)
         if pod.resource_claims:
@@ -263,6 +275,25 @@ class Inventory:
         return ""
 
     @cached_property
+    def _only_node(self) -> str:
+        """The node of all the running pods, if a DaemonSet should have put pods on the other nodes too."""
+        used = {pod.node_name for pod in self._running_pods}
+        if len(used) != 1 or len(self._dump.nodes) < 2 or not self._has_real_kubelets:
+            return ""
+        return used.pop() if any(map(_runs_on_every_node, self._running_pods)) else ""
+
+    @cached_property
+    def _absent_claims(self) -> dict[str, str]:
+        """For each namespace that has one, a PersistentVolumeClaim that is in use but isn't in the dump."""
+        if self._kubectl_results:
+            return {}
+        used = {(pod.namespace, claim.name) for pod in self._running_pods for claim in pod_claims(pod)}
+        bound = (one.claim_ref for one in self._dump.of("PersistentVolume") if one.phase == "Bound")
+        used.update((claim.namespace, claim.name) for claim in bound if claim)
+        present = {(claim.namespace, claim.name) for claim in self._dump.of("PersistentVolumeClaim")}
+        return dict(sorted(used - present))
+
+    @cached_property
     def _absent_nodes(self) -> list[str]:
         """The nodes that have running pods but aren't in the dump. With --live, such nodes have been deleted."""
         if self._kubectl_results:
@@ -294,6 +325,15 @@ class Inventory:
     def _volume_counts(self) -> Counter[str]:
         volumes = self._dump.of("PersistentVolume")
         return Counter(volume.sources.get("csi", {}).get("driver", "") for volume in volumes)
+
+
+def _runs_on_every_node(pod: Pod) -> bool:
+    """Return whether a pod belongs to a DaemonSet that tolerates every taint and selects at most an OS."""
+    return (
+        any(owner.kind == "DaemonSet" for owner in pod.owner_references)
+        and set(pod.node_selector or ()) <= {"kubernetes.io/os"}
+        and any(not one.key and one.operator == "Exists" for one in pod.tolerations)
+    )
 
 
 def reported_pods(status: Fields) -> int:

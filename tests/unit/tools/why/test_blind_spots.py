@@ -129,6 +129,55 @@ def test_a_real_cluster_without_running_pods(why, dns_node):
     assert why(worker, stored(pod("web")), dns)["certain"] == bool(dns_node)
 
 
+EVERYWHERE = {"tolerations": [{"operator": "Exists"}], "nodeSelector": {"kubernetes.io/os": "linux"}}
+
+
+@pytest.mark.parametrize(
+    ("nodes", "spec", "certain"),
+    [
+        (["zq-a"], EVERYWHERE, False),
+        (["zq-a", "zq-b"], EVERYWHERE, True),
+        (["zq-a"], EVERYWHERE | {"nodeSelector": {"zq-pool": "zq-gpu"}}, True),
+        (["zq-a"], {}, True),
+    ],
+)
+def test_pods_from_only_one_node(why, nodes, spec, certain):
+    workers = [
+        versioned("v1.34.3", node(name), containerRuntimeVersion="zq://2") for name in ("zq-a", "zq-b")
+    ]
+    owner = {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "zq-agent", "uid": "1", "controller": True}
+    agents = [
+        stored(pod(f"agent-{name}", name, spec), namespace="kube-system", ownerReferences=[owner])
+        for name in nodes
+    ]
+    assert why(*workers, *agents, stored(pod("web")))["certain"] == certain
+
+
+def mounting(claim):
+    return {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": claim}}]}
+
+
+def volume_for(claim, phase):
+    spec = {"claimRef": {"namespace": "default", "name": claim}}
+    return make("PersistentVolume", "zq-disk", spec=spec, status={"phase": phase})
+
+
+@pytest.mark.parametrize(
+    ("others", "certain"),
+    [
+        ([], True),
+        ([volume_for("zq-data", "Bound")], False),
+        ([volume_for("zq-data", "Released")], True),
+        ([pod("db", "worker", mounting("zq-tables"))], False),
+        ([pod("db", "worker", mounting("zq-tables")), make("PersistentVolumeClaim", "zq-tables")], True),
+    ],
+)
+def test_volume_claims_from_only_another_namespace(why, others, certain):
+    elsewhere = stored(make("PersistentVolumeClaim", "zq-logs"), namespace="zq-team")
+    report = why(node("worker"), pod("web", spec=mounting("zq-data")), elsewhere, *others)
+    assert (report["pods"][0]["scheduled"], report["certain"]) == (False, certain)
+
+
 def test_claims_from_only_one_namespace(why):
     stranger = stored(claimant("stranger", "b")[0], namespace="zq-team")
     objects = node("worker"), CLASS, devices("worker", "a", "b"), *claimant("first", "a"), *claimant("web")
@@ -259,6 +308,12 @@ def test_a_projected_secret_needs_a_valid_name(why_new):
 def test_a_volume_that_can_never_be_mounted_is_a_doubt(why_new):
     volumes = [{"name": "keys", "secret": {"secretName": "My_Keys"}}]
     assert mentions(why_new(node("worker", gpu="1"), spec={"volumes": volumes})["uncertain"], "My_Keys")
+
+
+@pytest.mark.parametrize(("other", "certain"), [({"path": "/data"}, False), (None, True)])
+def test_a_volume_with_two_sources_is_a_doubt(why_new, other, certain):
+    volumes = [{"name": "data", "emptyDir": {}, "hostPath": other}]
+    assert why_new(node("worker", gpu="1"), spec={"volumes": volumes})["certain"] == certain
 
 
 # Safe advice
