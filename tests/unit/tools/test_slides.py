@@ -1,5 +1,6 @@
 """How a notebook's cells become slides, and how `kubedev slides` reports bad input."""
 
+import re
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -144,7 +145,7 @@ def test_original_lab_comes_from_git_or_the_installed_package(
 def test_deck_loads_nothing_from_the_network() -> None:
     html = deck_html(nbformat.v4.new_notebook(cells=[cell("markdown", "# A", "slide")]), {}, HERE)
     assert 'src="http' not in html
-    assert "<link" not in html
+    assert [link for link in re.findall(r"<link[^>]*>", html) if 'href="data:' not in link] == []
     assert "@import" not in html
     assert len(html) < 400_000  # plotly is large, so only decks with a chart embed it.
 
