@@ -138,11 +138,11 @@ def kill_descendants() -> None:
     start = time.monotonic()
     while remaining := _running_descendants():
         waited = time.monotonic() - start
-        if waited > 4:  # Killed processes normally disappear long before this.
-            return
         if waited > 3:
             for pid in remaining:
                 _kill(pid)
+        if waited > 4:  # Killed processes normally disappear long before this.
+            return
         time.sleep(0.02)
 
 
