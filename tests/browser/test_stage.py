@@ -234,7 +234,8 @@ class TestWithAKernel:
             }"""
             panel.page.evaluate(send, visibility)
             opened.lab.settle()
-            return int(opened.cells.run("looked").inner_text().splitlines()[-1])
+            opened.cells.run("looked")
+            return int("".join(output["text"] for output in opened.lab.outputs()["looked"]))
 
         assert reports("visible") >= 1
         assert reports("hidden") == 0
