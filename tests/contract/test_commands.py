@@ -558,6 +558,7 @@ def test_interrupted_notebook_command_leaves_nothing_behind(
 
 STARTED_LATE = """
 import subprocess, sys, time
+from pathlib import Path
 from kubedev.tools import kernels
 LATE = "import subprocess, sys; input(); late = subprocess.Popen([sys.executable, '-c', 'import time; time.sleep(90)'])"
 child = subprocess.Popen([sys.executable, "-c", LATE + "; print(late.pid, flush=True); input()"],
@@ -572,17 +573,18 @@ kernels._kill = spawn_another_then_kill
 sleep = time.sleep
 time.sleep = lambda seconds: sleep(seconds + int(sys.argv[1]))  # as on a machine that stalls
 kernels.kill_descendants()
-print(len(late))
+time.sleep(0)  # after a stall, the cleanup returns as soon as it has sent the signal
+stat = Path(f"/proc/{late[0]}/stat")
+print(stat.read_text().rpartition(")")[2].split()[0] if stat.exists() else "gone")
 """
 
 
 @pytest.mark.skipif(not os.path.isdir("/proc"), reason="descendants are found by /proc")
 @pytest.mark.parametrize("stall", [0, 5])
 def test_process_spawned_while_its_parent_is_being_killed_is_killed_too(stall) -> None:
-    """The late process would outlive the timeout, and it keeps the output open until it is killed."""
     command = [sys.executable, "-c", STARTED_LATE, str(stall)]
     result = subprocess.run(command, capture_output=True, text=True, timeout=60)
-    assert (result.returncode, result.stdout, result.stderr) == (0, "1\n", "")
+    assert (result.stdout.strip() in ("gone", "Z"), result.stderr) == (True, "")
 
 
 # Folders left by killed runs
