@@ -382,7 +382,7 @@ class _Planner:
                 "so its headline tag was ignored. "
                 "Edit the tag to quote a few words from the sentence that you want as the headline"
             )
-        # Without its output, a cell hasn't been run, and there is nothing to compare with.
+        # A cell without output may not have been run yet, so its tags can't be checked.
         if cell.cell_type == "code" and (output := _plain_text_output(cell)):
             self.warnings += (
                 f"cell {cell.get('id', index)}: neither its code nor its output contains {phrase!r}, "
