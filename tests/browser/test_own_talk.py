@@ -106,7 +106,7 @@ def test_a_long_cell_is_named_and_continues_on_more_slides_without_losing_a_line
 
 def test_formulas_are_drawn_and_columns_keep_their_alignment(folder, deck):
     page = deck.page.locator("[data-cell=formulas]")
-    assert page.locator(".formula svg:visible").count() == 2
+    assert page.locator(".formula > svg:visible").count() == 2
     assert page.inner_text().count("$") == 1
     aligned = page.locator(".prose td").evaluate_all(
         "(all) => all.map((cell) => getComputedStyle(cell).textAlign)"

@@ -45,7 +45,7 @@ COMPAT_HOOKS = {  # the only places outside kubedev/__init__.py that call into c
 JUPYTER = {
     "IPython",
     "bs4",
-    "ziamath",
+    "quickjs",
     "jupyter_client",
     "jupyterlab",
     "jupyter_server",

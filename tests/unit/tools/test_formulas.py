@@ -1,5 +1,6 @@
 """Slides draw the formulas in Markdown, and leave every other dollar sign alone."""
 
+import sys
 from pathlib import Path
 
 import nbformat
@@ -16,7 +17,7 @@ HERE = Path(__file__).parent
 
 
 def formulas(html):
-    return [svg["aria-label"] for svg in BeautifulSoup(html, "html.parser").select(".formula svg")]
+    return [svg["aria-label"] for svg in BeautifulSoup(html, "html.parser").select(".formula > svg")]
 
 
 def talk(*cells):
@@ -42,6 +43,10 @@ def whole(*cells):
             "$2 * cpus + 1$, $f(x)$, $-1$, $a < b$, $[0, 1)$",
             ["2 * cpus + 1", "f(x)", "-1", "a < b", "[0, 1)"],
         ),
+        (r"At $3/h, $\frac{1}{2}$ is idle, and at $5/day,$\rho$ is low", [r"\frac{1}{2}", r"\rho"]),
+        (r"Is it $ k + 1 $? It is $k + 2 $, or $\beta $-fair.", ["k + 1", "k + 2", r"\beta"]),
+        (r"$\binom{n}{k_{req}}$ and ${n \choose k}$", [r"\binom{n}{k_{req}}", r"{n \choose k}"]),
+        (r"$\text{Größe}$ and $$x \tag{1}$$", [r"\text{Größe}", r"x \tag{1}"]),
         ("有$n$个", ["n"]),
         ("| a | b |\n| - | - |\n| $|x|$ | $3 |\n| $4 | $y$ |", ["|x|", "y"]),
         ("$$\na\n- b\n$$", ["a\n- b"]),
@@ -68,12 +73,36 @@ def test_an_environment_is_drawn_without_its_labels(name):
     [
         (r"\text{if $y>0$ holds}", r"\text{if }y>0\text{ holds}"),
         (r"\mathop{\mathrm{fit}}", r"\mathrm{fit}"),
+        (r"a \not= b", r"a \neq b"),
+        (r"\operatorname*{max}_n s", r"\max_n s"),
         (r"\begin{align}a&=1\\[4pt]b&=2\end{align}", r"\begin{aligned}a&=1\\b&=2\end{aligned}"),
     ],
 )
 def test_two_ways_to_write_a_formula_have_the_same_shapes(source, same):
     first, second = (BeautifulSoup(markdown_html(f"$${each}$$"), "html.parser") for each in (source, same))
-    assert first.select("path") == second.select("path") != []
+    assert [path["d"] for path in first("path")] == [path["d"] for path in second("path")] != []
+
+
+def height(latex):
+    svg = BeautifulSoup(markdown_html(f"$${latex}$$"), "html.parser").svg
+    return float(svg["viewbox"].split()[-1])
+
+
+@pytest.mark.parametrize("content", [r"\sum_i x_i", r"\frac{\prod_i x_i}{n}", r"\bigcup_i D_i"])
+@pytest.mark.parametrize("template", [r"\left(%s\right)", r"\begin{cases}\displaystyle %s\end{cases}"])
+def test_brackets_are_about_as_tall_as_their_content(template, content):
+    assert height(content) <= height(template % content) < 1.5 * height(content)
+
+
+def test_a_line_break_outside_an_environment_starts_a_new_line():
+    assert height(r"a = 1 \\ b = 2") > 2 * height("a = 1, b = 2")
+
+
+def test_a_formula_does_not_depend_on_the_ones_before_it():
+    cells = [r"$$\def\pi{3} \def\own{1} \pi \label{a}$$", r"$$\pi + 1 \label{a}$$", r"$$\own$$"]
+    html, (warning,) = whole(*map(text, cells))
+    assert r"\own" in warning
+    assert len(BeautifulSoup(html, "html.parser").select(f"[data-c='{ord('𝜋'):X}']")) == 1
 
 
 @pytest.mark.parametrize(
@@ -86,6 +115,9 @@ def test_two_ways_to_write_a_formula_have_the_same_shapes(source, same):
         "Cost ($) and price ($), in $/h or $/day",
         "Set $HOME/$USER, $PATH:$HOME, $A$B, ${a}/${b} and $(pwd)/$(date).",
         'Pass "$HOME" and "$@", then read $? and $$.',
+        "echo ${NVIDIA_VISIBLE_DEVICES} and $?",
+        "It prints $#, then $!",
+        "Export $KUBECONFIG=a.yaml and $_ or ${A}:$@ too",
         "Print $1, $@ and $HOME, $?",
         "$ kubectl get pods\n$ kubectl get nodes",
         "Cheap is $, fair is $$ and dear is $$$.",
@@ -144,7 +176,8 @@ def test_formulas_are_drawn_in_headings_notes_and_outputs(build):
         r"$\frac{1}{2$",
         r"$\alpha and so on",
         r"\begin{tikzcd}x\end{tikzcd}",
-        r"$\text{平台}$",
+        r"$\left( a \\ b \right)$",
+        r"$\def\loop{\loop}\loop$",
         r"$\nosuch <b>x</b>$",
     ],
 )
@@ -155,8 +188,14 @@ def test_a_formula_that_cannot_be_drawn_is_named_and_shown_as_written(build, sli
     assert source in BeautifulSoup(html, "html.parser").select_one(".slides").text
 
 
-@pytest.mark.parametrize(("columns", "line", "count"), [("cc", "", 0), ("c|c", "", 1), ("cc", r"\hline", 1)])
-def test_an_array_that_loses_its_lines_is_drawn_with_a_warning(columns, line, count):
-    source = rf"\begin{{array}}{{{columns}}} |a| & b \\ {line} c & d \end{{array}}"
-    html, warnings = whole(text(f"$${source}$$"))
-    assert (formulas(html), len(warnings)) == ([source], count)
+def test_a_deck_is_built_with_a_warning_if_formulas_cannot_be_drawn_here(monkeypatch):
+    monkeypatch.setitem(sys.modules, "quickjs", None)
+    html, (warning,) = whole(text("$never + drawn_1$"))
+    assert "pip install" in warning
+    assert "$never + drawn_1$" in html
+
+
+@pytest.mark.parametrize(("columns", "line", "count"), [("cc", "", 0), ("c|c", "", 1), ("c|c", r"\hline", 2)])
+def test_an_array_keeps_its_lines(columns, line, count):
+    html = markdown_html(rf"$$\begin{{array}}{{{columns}}} |a| & b \\ {line} c & d \end{{array}}$$")
+    assert len(BeautifulSoup(html, "html.parser").select("line[stroke-width]")) == count

@@ -6,14 +6,14 @@ const placeOf = (page, index) =>
 /** Return a sentence about each thing that is too small to read, cropped or overlapping. */
 function findProblems() {
   const SMALLEST_TEXT = 20;
-  const FORMULA_SIZE = 24; // the font size that _formulas.py draws with
+  const FORMULA_SIZE = 24; // the font size that _mathjax.py draws with
   const isOutside = (node, around) => {
     const [box, bounds] = [node, around].map((each) => each.getBoundingClientRect());
     return box.left < bounds.left - 2 || box.top < bounds.top - 2 || box.right > bounds.right + 2 || box.bottom > bounds.bottom + 2;
   };
   const sizeOf = (node) => {
     const { a, b } = node.getScreenCTM?.() ?? { a: 1, b: 0 };
-    return (node.matches(".formula svg") ? FORMULA_SIZE : parseFloat(getComputedStyle(node).fontSize)) * Math.hypot(a, b);
+    return (node.matches(".formula > svg") ? FORMULA_SIZE : parseFloat(getComputedStyle(node).fontSize)) * Math.hypot(a, b);
   };
   const hasText = (node) => [...node.childNodes].some((child) => child.nodeType === Node.TEXT_NODE && child.data.trim());
   const overlaps = (first, second) => {
@@ -22,10 +22,10 @@ function findProblems() {
     return Math.min(a.right, b.right) - Math.max(a.left, b.left) > 2 && Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > spacing;
   };
   return [...document.querySelectorAll("section.page")].flatMap((page, index) => {
-    const shown = [...page.querySelectorAll(".frame *, footer")].filter((node) => node.getBoundingClientRect().height > 0);
+    const shown = [...page.querySelectorAll(".frame :not(.formula svg *), footer")].filter((node) => node.getBoundingClientRect().height > 0);
     const sticksOut = (selector, parent) => shown.filter((node) => node.matches(selector) && isOutside(node, node.closest(parent)));
     const labels = shown.filter((node) => node.matches(".figure text"));
-    const small = shown.filter((node) => (hasText(node) || node.matches(".formula svg")) && sizeOf(node) < SMALLEST_TEXT - 0.05);
+    const small = shown.filter((node) => (hasText(node) || node.matches(".formula > svg")) && sizeOf(node) < SMALLEST_TEXT - 0.05);
     const problems = {
       [`too small (${Math.min(...small.map(sizeOf)).toFixed(1)} px)`]: small,
       "off the slide": shown.filter((node) => !node.closest("svg *") && isOutside(node, page)),
