@@ -22,9 +22,6 @@ from IPython.core.interactiveshell import InteractiveShell
 from IPython.utils.capture import capture_output
 from traitlets.config import Config
 
-MOVE_CONTROLS = """for control in (*explore.widget.kwargs_widgets, *restart.widget.kwargs_widgets):
-    control.value = control.options[-1] if hasattr(control, "options") else control.max"""
-
 
 class Reader:
     """Runs cells and collects errors, including those that IPython and widgets only print."""
@@ -137,11 +134,18 @@ def run_lesson(notebook, solved):
 
 def run_playground(notebook):
     """Run the playground, move each of its controls to the end, and note the numbers in its chart."""
-    reader = Reader()
+    from ipywidgets import Dropdown, IntSlider, Widget
+
+    reader, controls = Reader(), []
+    Widget.on_widget_constructed(controls.append)
     for cell in json.loads(notebook.read_text("utf-8"))["cells"]:
         if cell["cell_type"] == "code" and not reader.errors:
             reader.run(cell["id"], "".join(cell["source"]))
-    reader.run("controls", MOVE_CONTROLS)
+    controls = [control for control in controls if isinstance(control, Dropdown | IntSlider)]
+    assert controls
+    with capture_output():
+        for control in controls:
+            control.value = control.options[-1] if isinstance(control, Dropdown) else control.max
     chart = reader.run("numbers", "{trace.name: trace.z for trace in chart.data}")
     return {"errors": reader.errors, "chart": chart}
 

@@ -70,3 +70,10 @@ def test_a_file_with_diagnoses_is_counted(file, capsys):
     counts = re.findall(r"(\d+) of \d+", capsys.readouterr().out)
     # The file has one right answer, four passes, one right diagnosis and two repairs.
     assert counts[:4] == ["1", "4", "1", "2"]
+
+
+def test_a_file_with_a_repair_but_no_diagnosis_is_counted(file, capsys):
+    shutil.copyfile(RELEASED / "9c41abdf" / "kubedev-answers.json", file)
+    assert main(["progress", str(file.parent)]) == 0
+    counts = re.findall(r"(\d+) of \d+", capsys.readouterr().out)
+    assert counts[:3] == ["1", "1", "1"]  # The file has one right answer and one pass, which is a repair.
