@@ -7,12 +7,15 @@
             return {"get_preferred_allocation_available": True}
 
         def list_and_watch(self):
-            return ["g0", {"id": "g1", "health": "Unhealthy", "numa_nodes": 0}]
+            return ["g0", "g1", {"id": "g2", "health": "Unhealthy", "numa_nodes": 0}]
 
         def get_preferred_allocation(self, available, must_include, size):
-            return [*must_include, *available][:size]
+            others = [id_ for id_ in available if id_ not in must_include]
+            return [*must_include, *others][:size]
 
         def allocate(self, device_ids):
+            if not set(device_ids) <= {"g0", "g1", "g2"}:
+                raise ValueError(f"unknown device in {device_ids}")
             return {"envs": {"GPUS": ",".join(device_ids)}, "devices": ["/dev/" + id_ for id_ in device_ids]}
 
         def pre_start_container(self, device_ids):

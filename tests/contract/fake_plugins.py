@@ -431,6 +431,30 @@ class WatchesHealth(Plugin):
             time.sleep(0.05)
 
 
+class SendsOnlyChanges(WatchesHealth):
+    def list_and_watch(self, request, context):
+        known = []
+        for response in super().list_and_watch(request, context):
+            yield pb.ListAndWatchResponse(devices=[each for each in response.devices if each not in known])
+            known = list(response.devices)
+
+
+class StopsWatchingHealth(WatchesHealth):
+    """Only reports failures to the first kubelet that it meets."""
+
+    streams = 0
+
+    def list_and_watch(self, request, context):
+        self.streams += 1
+        plugin = WatchesHealth if self.streams == 1 else Plugin
+        return plugin.list_and_watch(self, request, context)
+
+
+class DropsFailedDevices(WatchesHealth):
+    def devices(self):
+        return [each for each in super().devices() if each.health == "Healthy"]
+
+
 class UsesWatcher(Plugin):
     """Serves in the plugins_registry directory that it is given, and never calls Register."""
 

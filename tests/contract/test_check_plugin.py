@@ -283,6 +283,24 @@ def test_a_plugin_that_ignores_a_device_failure_fails_the_health_check() -> None
     assert with_outcome(verdicts, "broken").keys() == {"health"}
 
 
+@pytest.mark.parametrize(
+    ("plugin", "seconds", "outcome"),
+    [
+        (fake_plugins.SendsOnlyChanges, 30, "broken"),
+        (fake_plugins.StopsWatchingHealth, 1, "broken"),
+        (fake_plugins.DropsFailedDevices, 30, "warning"),
+    ],
+)
+def test_a_failure_must_be_reported_in_a_full_list_after_a_kubelet_restart(
+    plugin, seconds, outcome, tmp_path, monkeypatch
+):
+    monkeypatch.setenv("FAULTS", str(tmp_path))
+    limits = replace(QUICK, health=seconds, allocations=0)
+    verdicts = verdicts_for(plugin, limits, health_command='touch "$FAULTS/$DEVICE_ID"')
+    assert verdicts["health"].outcome == outcome
+    assert with_outcome(verdicts, "broken").keys() <= {"health"}
+
+
 # The command
 
 

@@ -118,6 +118,8 @@ def _preference_requests(ids: tuple[str, ...]) -> list[ContainerPreferredAllocat
     """
     requests = [ContainerPreferredAllocationRequest(ids, (), 1)]
     if len(ids) > 1:
+        # Requiring the first device reveals a repeated ID, and requiring the last reveals an ignored requirement.
+        requests.append(ContainerPreferredAllocationRequest(ids, ids[:1], 2))
         requests.append(ContainerPreferredAllocationRequest(ids, ids[-1:], 2))
         requests.append(ContainerPreferredAllocationRequest(ids[1:], (), len(ids) - 1))
     return requests

@@ -110,14 +110,18 @@ def _check_device_ids(observed: Observations) -> Finding:
 
 
 def _check_health(observed: Observations) -> Finding:
-    """Check that each health value is valid, and that every device that became unhealthy eventually recovered."""
+    """Check that updates are complete, that health values are valid, and that failed devices recover."""
     if not observed.devices():
         return not_tested("no device was listed" if observed.listed else NO_LIST)
     health_values = dict.fromkeys(device.health for listed in observed.listed for device in listed.devices)
     for value in health_values:
         if value != HEALTHY and value.strip().lower() == HEALTHY.lower():
             return failed(f"health {value!r} counts as unhealthy, so no pod will ever get the device")
-    if finding := _unhealthy_after_restart(observed) or _unreported_change(observed):
+    if (
+        finding := _partial_list(observed)
+        or _unhealthy_after_restart(observed)
+        or _unreported_change(observed)
+    ):
         return finding
     if unknown := [value for value in health_values if value not in (HEALTHY, UNHEALTHY)]:
         return warning(f"health {unknown[0]!r} counts as unhealthy, like every value except {HEALTHY!r}")
@@ -138,19 +142,40 @@ def _check_health(observed: Observations) -> Finding:
     return not_tested(NO_CHANGE)
 
 
+def _partial_list(observed: Observations) -> Finding | None:
+    """Return a failure if a list reports a change, but leaves out all of the healthy devices that didn't change."""
+    original_ids = ids_of(observed.devices())
+    for before, after in pairwise(observed.listed):
+        # A correct plugin may replace a failed device with one that has another ID.
+        replaced = after.stage == "health" and not ids_of(before.devices + after.devices) <= original_ids
+        if before.stream != after.stream or replaced:
+            continue
+        healthy = tuple(device for device in before.devices if device.health == HEALTHY)
+        changed = set(after.devices) - set(before.devices)
+        missing = ids_of(healthy) - ids_of(after.devices)
+        if changed and missing and set(healthy).isdisjoint(after.devices):
+            return failed(
+                f"an update listed {format_ids([device.id for device in after.devices])} but left out "
+                f"{format_ids(sorted(missing))}. Each list replaces the last, so the node loses what is left out"
+            )
+    return None
+
+
 def _unreported_change(observed: Observations) -> Finding | None:
     """Return a failure if the user's --health-command or --recover-command had no effect on the device list."""
     for change in observed.health_changes:
         if not change.changed and not change.removed:
             health, command = ("healthy again", "recovery") if change.recovery else ("unhealthy", "health")
-            return failed(f"no device became {health} within {change.seconds:.0f} s of the {command} command")
+            text = f"no device became {health} within {change.seconds:.0f} s of the {command} command"
+            restart = observed.wait_result("restart before health")
+            return failed(f"{text}, which ran after a kubelet restart" if restart else text)
     return None
 
 
 def _judge_health_changes(observed: Observations) -> Finding:
     """Describe how the device list changed after the user's --health-command and --recover-command."""
     failure, *recovery = observed.health_changes
-    if not failure.changed:
+    if failure.removed:
         return warning(
             f"{format_ids(list(failure.removed))} disappeared from the list instead of becoming unhealthy, "
             "so the node's capacity shrinks and hides the failure"
@@ -273,9 +298,9 @@ CHECKS = (
     ),
     Check(
         "health",
-        "A device's health is exactly Healthy or Unhealthy, and a device that recovers is Healthy again.",
+        "Each update is the full list, with every device's current health spelled exactly Healthy or Unhealthy.",
         f"{_MANAGER}: genericDeviceUpdateCallback; v1beta1 constants.go: Healthy, Unhealthy",
-        "Send the list with the new health when a device fails, and again when it has recovered.",
+        "Send the full list whenever a device fails or recovers, including after a kubelet restart.",
         "whole",
         _check_health,
     ),

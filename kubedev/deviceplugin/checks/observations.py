@@ -10,7 +10,7 @@ A test run is divided into stages, and many observations record the stage in whi
 - `unknown` and `empty`: the plugin receives invalid Allocate calls. One asks for an unknown device, and the other asks
   for no device at all.
 - `own socket`: the plugin's socket file is deleted.
-- `restart`: the kubelet restarts.
+- `restart`: the kubelet restarts. That happens once more before the `health` stage.
 - `silent`: the kubelet is replaced by one that never replies to Register, and then by a normal kubelet.
 - `end`: the plugin receives SIGTERM.
 - `again`: the plugin is started again. That also happens before a stage that finds it dead or unregistered.

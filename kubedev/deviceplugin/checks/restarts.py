@@ -113,6 +113,8 @@ def _preference_problem(result: CallResult) -> str | None:
         return f"the response includes {format_ids(unknown)}, which the kubelet didn't offer"
     if missing := [id_ for id_ in required if id_ not in ids]:
         return f"the response leaves out {format_ids(missing)}, which must be included"
+    if len(set(ids)) < container.allocation_size <= len(ids):
+        return f"the response repeats an ID ({format_ids(list(ids))})"
     if len(set(ids)) != container.allocation_size:
         return f"the response has {len(set(ids))} devices instead of {container.allocation_size}"
     return None
@@ -304,7 +306,7 @@ CHECKS = (
         "preferred-choice",
         "The plugin suggests the requested number of devices, picks only available ones, and includes required ones.",
         f"{_MANAGER}: devicesToAllocate (uses the valid part of the preference)",
-        "Choose from available_deviceIDs, begin with must_include_deviceIDs, and stop at allocation_size.",
+        "Begin with must_include_deviceIDs, add other IDs from available_deviceIDs, and stop at allocation_size.",
         "calls",
         _check_preferred_choice,
     ),

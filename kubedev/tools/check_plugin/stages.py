@@ -76,6 +76,8 @@ class PluginCheck(HealthStage):
             self._run_stage("end", self._test_shutdown, usable)
             # The health stage comes last because the devices may never recover.
             if usable and health_command:
+                if survived_restart:
+                    self._restart_kubelet_before_health()
                 self._test_health(health_command, recover_command)
         finally:
             if self._supervisor:
@@ -170,16 +172,33 @@ class PluginCheck(HealthStage):
             self._remove_plugin_socket()
         if not self._ensure_registered():
             return False
+        waited = self._restart_kubelet()
+        self._record(waited=replace(waited, name="restart"))
+        if waited.reacted:
+            self._allocate_after_restart(had_healthy)
+        return waited.reacted
+
+    def _restart_kubelet(self) -> WaitResult:
+        """Restart the kubelet, and wait until the plugin has registered again."""
         self._enter_stage("restart")
         self._on_progress("restarting the kubelet")
         self._crash_kubelet()
         self._handle_events(1)
         self._kubelet.start()
-        waited = self._wait_for_registration(self._limits.restart)
-        self._record(waited=replace(waited, name="restart"))
+        return self._wait_for_registration(self._limits.restart)
+
+    def _restart_kubelet_before_health(self) -> None:
+        """Make the plugin's latest process go through a kubelet restart, which ends some plugins' health monitoring."""
+        if not self._open_stream or self._has_exited():
+            return
+        waited = self._restart_kubelet()
         if waited.reacted:
-            self._allocate_after_restart(had_healthy)
-        return waited.reacted
+            self._record(waited=replace(waited, name="restart before health"))
+            # A plugin may react twice, to the new kubelet.sock and to the deletion of its own socket.
+            self._handle_events(1)
+            if any(end.stream == self._stream_count for end in self.observed.stream_ends):
+                self._wait_for_registration(self._limits.renamed)
+        self._ensure_registered()
 
     def _allocate_after_restart(self, had_healthy: bool) -> None:
         """Wait for healthy devices if there were any before the restart, and allocate one."""

@@ -11,6 +11,7 @@ from kubedev.api.messages import (
     Device,
     DeviceSpec,
     Mount,
+    PreferredAllocationRequest,
     PreferredAllocationResponse,
     RegisterRequest,
     RpcError,
@@ -18,7 +19,7 @@ from kubedev.api.messages import (
 from kubedev.deviceplugin.checks import CHECKS, Limits, ReceivedList, RegistrationAttempt, run_checks
 from kubedev.deviceplugin.checks.observations import HealthChange
 from kubedev.tools.check_plugin.report import allow_failures, as_junit, exit_status, why_incomplete
-from tests.unit.deviceplugin.test_checks import observed, problems
+from tests.unit.deviceplugin.test_checks import observed, overriding, problems
 
 BAD = b"caf\xe9".decode(errors="surrogateescape")
 
@@ -71,11 +72,75 @@ FAILED = HealthChange(False, 1, changed=("d0",))
         ((FAILED, HealthChange(True, 30)), "broken"),
         ((HealthChange(False, 30),), "broken"),
         ((HealthChange(False, 1, removed=("d0",)),), "warning"),
+        ((HealthChange(False, 1, changed=("d0",), removed=("d1",)),), "warning"),
     ],
 )
 def test_health_is_judged_by_the_reaction_to_the_commands(changes, expected):
     verdicts = run_checks(CHECKS, replace(observed(), health_changes=changes))
     assert [each.outcome for each in verdicts if each.duty.key == "health"] == [expected]
+
+
+def health_outcome(lists, stage="health"):
+    """Judge a stream of lists such as "d0! d1", where "!" marks an unhealthy device."""
+    listed = tuple(
+        ReceivedList(
+            tuple(Device(id_.rstrip("!"), "Unhealthy" if "!" in id_ else "Healthy") for id_ in text.split()),
+            stage=stage,
+        )
+        for text in lists
+    )
+    return problems(replace(observed(), listed=listed)).get("health")
+
+
+@pytest.mark.parametrize(
+    "lists",
+    [
+        ("d0 d1 d2", "d0!"),
+        ("d0 d1", "d0!", "d0"),
+        ("d0 d1 d2!", "d0! d2!"),
+        ("d0 d1 d2", "d0! d1 d2", "d0"),
+        ("d0 d1 d2", "d1 d2", "d0"),
+    ],
+)
+def test_an_update_that_leaves_out_the_unchanged_devices_fails(lists):
+    assert health_outcome(lists) == "broken"
+
+
+def test_sending_each_device_in_its_own_list_fails():
+    assert health_outcome(("d0", "d1", "d2"), stage="start") == "broken"
+
+
+@pytest.mark.parametrize(
+    "lists",
+    [
+        ("d0 d1", "d1", "d0 d1"),
+        ("d0", "d0!", "d0"),
+        ("d0 d1", "", "d0", "d0 d1"),
+        ("d0 d1", "d0! d1!", "d0 d1"),
+        ("d0 d1!", "d1!"),
+        ("d0 d1 d2", "d0! d2"),
+        ("d0", "spare", "d0"),
+    ],
+)
+def test_dropping_or_replacing_failed_devices_does_not_fail(lists):
+    assert health_outcome(lists) != "broken"
+
+
+@pytest.mark.parametrize(
+    ("prefer", "expected"),
+    [
+        (lambda available, required: (*required, *available), {"preferred-choice": "warning"}),
+        (lambda available, required: (*required, *reversed(available)), {"preferred-choice": "warning"}),
+        (lambda available, required: tuple(dict.fromkeys((*required, *available))), {}),
+    ],
+)
+def test_a_preference_must_not_repeat_a_required_device(prefer, expected):
+    def respond(request):
+        (asked,) = request.container_requests
+        ids = prefer(asked.available_device_ids, asked.must_include_device_ids)
+        return PreferredAllocationResponse((ids[: asked.allocation_size],))
+
+    assert problems(observed(overriding(PreferredAllocationRequest, respond))) == expected
 
 
 def test_a_long_timeout_does_not_extend_the_deadlines_of_kubernetes():
