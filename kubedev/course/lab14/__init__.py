@@ -14,6 +14,7 @@ from kubedev.course.lab14.stream import stream_checklist
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab import Choice, Cluster, Lesson, Question
 from kubedev.views.drawing import Diagram
+from kubedev.wire._grpc_logs import silence_grpc_logs
 from kubedev.wire.socket_dir import have_grpc
 
 __all__ = [
@@ -28,6 +29,8 @@ __all__ = [
     "tour",
     "wait_for_list",
 ]
+
+silence_grpc_logs()  # The notebook imports grpc itself.
 
 lesson = Lesson("14")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check

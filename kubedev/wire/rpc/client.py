@@ -10,10 +10,9 @@ from collections.abc import Callable
 from queue import SimpleQueue
 from typing import Any
 
-import grpc
-
 from kubedev.api.messages import Answer, Call, Device, Empty, RpcError
 from kubedev.cluster.event_loop import run_in_background
+from kubedev.wire.rpc._grpc import grpc
 from kubedev.wire.rpc.codec import METHODS, DecodeError, Method
 from kubedev.wire.rpc.go_errors import CONNECTION_CLOSING, DEADLINE_EXCEEDED, to_go_error
 from kubedev.wire.rpc.server import GO_LIMITS, grpc_target

@@ -6,10 +6,9 @@ from contextlib import suppress
 from queue import Empty, Full, Queue
 from typing import Any, TypeAlias
 
-import grpc
-
 from kubedev.api.messages import Device, ListAndWatchResponse, RegisterRequest, RpcError
 from kubedev.core.plugin import Plugin, answer, list_error
+from kubedev.wire.rpc._grpc import grpc
 from kubedev.wire.rpc.client import CHANNEL_OPTIONS, go_code, rpc_error
 from kubedev.wire.rpc.codec import METHODS, REGISTER
 from kubedev.wire.rpc.server import SocketServer, grpc_target, replace_invalid_utf8, unary_handler

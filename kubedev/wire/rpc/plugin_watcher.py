@@ -14,11 +14,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 
-import grpc
-
 from kubedev.api.messages import VERSION, RegisterRequest, RpcError
 from kubedev.core.registration import DIAL_TIMEOUT, validate_plugin
 from kubedev.wire.proto import pluginregistration_v1_pb2 as pb
+from kubedev.wire.rpc._grpc import grpc
 from kubedev.wire.rpc.client import CHANNEL_OPTIONS, rpc_error
 from kubedev.wire.rpc.codec import DecodeError
 from kubedev.wire.rpc.go_errors import DEADLINE_EXCEEDED

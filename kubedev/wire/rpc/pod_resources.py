@@ -10,10 +10,9 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-import grpc
-
 from kubedev.api.messages import RpcError
 from kubedev.api.podresources import PodResourcesAnswer, PodResourcesRequest
+from kubedev.wire.rpc._grpc import grpc
 from kubedev.wire.rpc.client import CHANNEL_OPTIONS, rpc_error
 from kubedev.wire.rpc.codec import DecodeError
 from kubedev.wire.rpc.podresources_codec import METHODS, method_of

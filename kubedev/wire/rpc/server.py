@@ -16,10 +16,9 @@ from contextlib import suppress
 from typing import Any, Generic, TypeAlias, TypeVar
 from urllib.parse import quote
 
-import grpc
-
 from kubedev.api.messages import Empty, RegisterRequest
 from kubedev.core.registration import DIAL_TIMEOUT, socket_path
+from kubedev.wire.rpc._grpc import grpc
 from kubedev.wire.rpc.codec import REGISTER, DecodeError, Method
 from kubedev.wire.rpc.daemon_threads import DaemonThreads
 from kubedev.wire.rpc.go_errors import DEADLINE_EXCEEDED, MAX_MESSAGE_BYTES, too_large_message
