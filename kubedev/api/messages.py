@@ -6,7 +6,7 @@ the messages to protobuf. Maps are stored as tuples of pairs, so that messages a
 
 from collections.abc import Callable, Generator
 from dataclasses import dataclass, field
-from typing import TypeVar, cast
+from typing import Any, TypeVar, cast
 
 __all__ = [
     "HEALTHY",
@@ -60,6 +60,11 @@ class Device:
     id: str
     health: str = HEALTHY
     numa_nodes: tuple[int, ...] | None = None
+
+    def __post_init__(self) -> None:
+        nodes = self.numa_nodes
+        if nodes is not None and not isinstance(nodes, tuple):  # Accept a list or a single number too.
+            object.__setattr__(self, "numa_nodes", (nodes,) if isinstance(nodes, int) else tuple(nodes))
 
 
 @dataclass(frozen=True, slots=True)
@@ -231,9 +236,12 @@ def run_to_completion(conversation: Conversation[S, R], answer: Callable[[Call],
     Returns:
         The final state and the conversation's result.
     """
-    try:
-        state, call = next(conversation)
-        while True:
-            state, call = conversation.send((state, answer(call)))
-    except StopIteration as done:
-        return cast(tuple[S, R], done.value)
+    reply: Any = None  # Sending None starts a generator.
+    while True:
+        try:
+            state, call = conversation.send(reply)
+        except StopIteration as done:
+            if done.value is None:
+                raise ValueError("this conversation has already finished, so create a new one") from None
+            return cast(tuple[S, R], done.value)
+        reply = state, answer(call)

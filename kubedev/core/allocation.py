@@ -15,7 +15,7 @@ response (see the package's docstring).
 Go source: `pkg/kubelet/cm/devicemanager/manager.go`.
 """
 
-from collections.abc import Generator, Mapping
+from collections.abc import Generator, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Literal
 
@@ -64,8 +64,12 @@ class Affinity:
     no_affinity: Ids
 
 
-def filter_by_affinity(devices: Mapping[str, Device], available: Ids, affinity: int | None) -> Affinity:
+def filter_by_affinity(
+    devices: Mapping[str, Device] | Iterable[Device], available: Ids, affinity: int | None
+) -> Affinity:
     """Split a resource's available devices according to the topology manager's choice of NUMA nodes.
+
+    `devices` is a list of the devices, or a mapping from ID to device. `available` is a set of IDs.
 
     `affinity` is a bit mask of NUMA nodes, so 0b101 means nodes 0 and 2. A device is `aligned` if any of its NUMA
     nodes is in the mask, and `unaligned` if none of them is. It goes in `no_affinity` if the plugin reported no
@@ -75,6 +79,10 @@ def filter_by_affinity(devices: Mapping[str, Device], available: Ids, affinity: 
     """
     if affinity is None:
         return Affinity(NO_DEVICES, NO_DEVICES, available)
+    if any(isinstance(id_, Device) for id_ in available):
+        raise TypeError("`available` must hold IDs, such as {'d0', 'd1'}, instead of devices")
+    if not isinstance(devices, Mapping):
+        devices = {device.id: device for device in devices}
     ids_by_numa_nodes: dict[tuple[int, ...] | None, list[str]] = {}
     for id_ in available:
         nodes = devices[id_].numa_nodes if id_ in devices else None
@@ -87,7 +95,7 @@ def filter_by_affinity(devices: Mapping[str, Device], available: Ids, affinity: 
             aligned.update(ids)
         elif numa_nodes:
             unaligned.update(ids)
-    return Affinity(frozenset(aligned), frozenset(unaligned), available - aligned - unaligned)
+    return Affinity(frozenset(aligned), frozenset(unaligned), frozenset(available) - aligned - unaligned)
 
 
 @dataclass(frozen=True, slots=True)

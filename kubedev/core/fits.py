@@ -12,7 +12,7 @@ from kubedev.api.gocompat.int64 import wrap_int64
 from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, is_extended_resource_name
 from kubedev.api.objects import Node, Pod
 from kubedev.api.requests import Resource, compute_pod_resource_request
-from kubedev.core.node_info import NodeInfo
+from kubedev.core.node_info import NO_RESOURCES, NodeInfo
 
 __all__ = ["InsufficientResource", "fits", "is_ignored", "requested_amounts"]
 
@@ -76,6 +76,8 @@ def fits(
     """
     if isinstance(node_info, Node):
         raise TypeError("a Node doesn't know which pods are on it, so pass NodeInfo.of(node, pods) instead")
+    if node_info.allocatable is NO_RESOURCES and node_info.node.allocatable:
+        raise ValueError("NodeInfo(node) counts no resources, so use NodeInfo.of(node, pods) instead")
     if isinstance(request, Pod):
         request = compute_pod_resource_request(request)
     used, capacity = node_info.requested, node_info.allocatable

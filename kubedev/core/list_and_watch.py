@@ -8,6 +8,7 @@ Go source: `pkg/kubelet/cm/devicemanager/manager.go: genericDeviceUpdateCallback
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import count
 
 from kubedev.api.messages import HEALTHY, Device, DevicePluginOptions
 from kubedev.core.device_state import DeviceManagerState, PodDevices, write_checkpoint
@@ -24,6 +25,7 @@ def list_and_watch(state: DeviceManagerState, resource: str, devices: Sequence[D
 
     Go: `manager.go: genericDeviceUpdateCallback`.
     """
+    devices = tuple(devices)  # A generator could only be read once.
     healthy = frozenset(device.id for device in devices if device.health == HEALTHY)
     unhealthy = frozenset(device.id for device in devices if device.health != HEALTHY)
     state = replace(
@@ -42,7 +44,8 @@ def with_plugin(
 
     Set `preferred` if the plugin supports GetPreferredAllocation.
     """
-    client = state.endpoints.get(resource, len(state.endpoints) + 1)
+    unused = next(number for number in count(len(state.endpoints) + 1) if number not in state.connections)
+    client = state.endpoints.get(resource, unused)
     socket = f"{resource.rpartition('/')[2]}.sock"
     options = DevicePluginOptions(get_preferred_allocation_available=preferred)
     plugin = Endpoint(resource, socket, "connected", options)

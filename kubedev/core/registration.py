@@ -125,8 +125,8 @@ def register(
 ) -> Conversation[DeviceManagerState, str | None]:
     """Handle a Register call. The result is an error message, or None on success.
 
-    `client` is the ID of the new connection. On success, the caller should open ListAndWatch on that
-    connection.
+    `client` is the ID of the new connection, so each registration needs its own. On success, the caller should open
+    ListAndWatch on that connection.
 
     Go's gRPC library parses the socket path as a URL, and so do we. The endpoint `a%20b.sock` therefore refers to the
     socket `a b.sock`, and an endpoint with a control character is rejected immediately.
@@ -136,6 +136,8 @@ def register(
     error = validate(request.version, request.resource_name)
     if error is not None:
         return state, error
+    if client in state.endpoints.values():
+        raise ValueError(f"client={client} is already in use. Give each registration its own number")
     resource = request.resource_name
     path = socket_path(socket_dir, request.endpoint)
     try:
