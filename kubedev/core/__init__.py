@@ -30,7 +30,7 @@ Four conventions apply throughout:
 """
 
 from importlib import import_module
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 # The module of each name that labs/docs/core.md uses. Importing them all at once would slow down every plugin's start.
 _EXPORTS = {
@@ -42,10 +42,19 @@ _EXPORTS = {
     "get_capacity": "core.capacity",
     "register": "core.registration",
 }
-__all__ = [*_EXPORTS]
 
+if TYPE_CHECKING:
+    from kubedev.api.messages import RegisterRequest as RegisterRequest
+    from kubedev.core.capacity import get_capacity as get_capacity
+    from kubedev.core.device_manager import allocate as allocate
+    from kubedev.core.device_state import DeviceManagerState as DeviceManagerState
+    from kubedev.core.plugin import Plugin as Plugin
+    from kubedev.core.plugin import answer as answer
+    from kubedev.core.registration import register as register
+else:
+    __all__ = [*_EXPORTS]
 
-def __getattr__(name: str) -> Any:
-    if name not in _EXPORTS:
-        raise AttributeError(f"module 'kubedev.core' has no attribute {name!r}")
-    return getattr(import_module(f"kubedev.{_EXPORTS[name]}"), name)
+    def __getattr__(name: str) -> Any:
+        if name not in _EXPORTS:
+            raise AttributeError(f"module 'kubedev.core' has no attribute {name!r}")
+        return getattr(import_module(f"kubedev.{_EXPORTS[name]}"), name)

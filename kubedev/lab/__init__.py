@@ -76,11 +76,12 @@ _EXPORTS = {
 }
 """The module that defines each public name, relative to `kubedev`."""
 
+if not TYPE_CHECKING:  # A type checker that saw this function would accept any misspelled name.
 
-def __getattr__(name: str) -> Any:
-    if name not in _EXPORTS:
-        raise AttributeError(f"module 'kubedev.lab' has no attribute {name!r}")
-    return getattr(import_module(f"kubedev.{_EXPORTS[name]}"), name)
+    def __getattr__(name: str) -> Any:
+        if name not in _EXPORTS:
+            raise AttributeError(f"module 'kubedev.lab' has no attribute {name!r}")
+        return getattr(import_module(f"kubedev.{_EXPORTS[name]}"), name)
 
 
 def __dir__() -> list[str]:

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from importlib import import_module
 from typing import Any
 
-from kubedev import _EXPORTS
+from kubedev import _EXPORTS, core
 from kubedev.__main__ import COMMANDS
 from kubedev.tools.notebooks import packaged_labs_dir
 
@@ -33,15 +33,16 @@ _RESULT_TYPES = (
 
 
 def api_page() -> str:
-    """Return a Markdown page with the signature and docstring of everything that `kubedev` exports."""
+    """Return a Markdown page with the signature and docstring of everything that `kubedev` and its core export."""
     # Lab is the earlier name of Cluster, and the changelog covers it.
-    import_paths = [f"kubedev:{name}" for name in _EXPORTS if name != "Lab"] + list(_RESULT_TYPES)
+    import_paths = [f"kubedev:{name}" for name in _EXPORTS if name != "Lab"]
+    import_paths += [*_RESULT_TYPES, *(f"kubedev.core:{name}" for name in core._EXPORTS)]
     blocks = [
         "# Python API reference",
         _GENERATED_NOTICE,
-        "This page lists the classes and functions that you can import from `kubedev`. For an introduction with "
-        "examples, read [The Cluster class](cluster.md). The helpers for questions and exercises are in "
-        "[Writing a lab](writing-a-lab.md).",
+        "This page lists the classes and functions that you can import from `kubedev` and `kubedev.core`. For an "
+        "introduction with examples, read [The Cluster class](cluster.md) or [The core by itself](core.md). The "
+        "helpers for questions and exercises are in [Writing a lab](writing-a-lab.md).",
         ", ".join(
             f"[`{name}`](#{name.lower()})"
             for name in (import_path.partition(":")[2] for import_path in import_paths)

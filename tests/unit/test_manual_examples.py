@@ -7,6 +7,7 @@ import sys
 
 import pytest
 
+from kubedev import core
 from kubedev.__main__ import COMMANDS
 from kubedev.tools import reference
 from tests.unit.test_pages import LABS, PAGES
@@ -113,6 +114,10 @@ def test_the_command_reference_is_up_to_date(command_reference):
 
 def test_the_api_reference_is_up_to_date():
     assert (LABS / "docs/api.md").read_text("utf-8") == reference.api_page(), REGENERATE
+
+
+def test_the_api_reference_lists_what_the_core_exports():
+    assert set(re.findall(r"from kubedev.core import (\w+)", reference.api_page())) == set(core.__all__)
 
 
 def test_every_entry_of_the_api_reference_has_a_description():

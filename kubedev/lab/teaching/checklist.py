@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import kubedev
 from kubedev.lab.teaching.result import CheckResult, DetailRow
 from kubedev.lab.teaching.safe_call import EndlessLoopError, call_safely
 from kubedev.lab.teaching.source import has_placeholder
@@ -16,7 +15,7 @@ from kubedev.views.drawing import Diagram
 
 __all__ = ["Checklist", "Requirement"]
 
-_PACKAGE = Path(kubedev.__file__).parent
+_PACKAGE = Path(__file__).parents[2]
 
 
 @dataclass(frozen=True)
