@@ -1,4 +1,4 @@
-"""Recognize the taints that say that a node is unhealthy, still starting, or about to be deleted.
+"""Recognize the taints and labels that say that a node is unhealthy, starting, being upgraded or about to be deleted.
 
 Tolerating or removing such a taint would only put the pod on a node that can't run it, so `why` never suggests that.
 """
@@ -11,6 +11,7 @@ from itertools import chain
 from typing import NamedTuple
 
 from kubedev.api.objects import Node
+from kubedev.scheduler.plugins.node_unschedulable import UNSCHEDULABLE_TAINT
 from kubedev.tools.why.wording import format_taint
 
 UNHEALTHY = "Repair the node, or add another one."
@@ -69,12 +70,21 @@ GUESSES: Mapping[str, Meaning] = {
         "the node is about to stop, judging by that name", LEAVING
     ),
     "not-?ready|unready|unhealthy|unreachable|unschedulable|uninitiali[sz]ed|start-?up|out-of-|reboot|remediat"
-    "|upgrad|for-update|in-?progress": Meaning(
+    "|upgrad|for-update|in-?progress|maintenance|quarantin": Meaning(
         "the node can't run pods at the moment, judging by that name",
         "Wait for the node, or add another one.",
     ),
 }
 """The meaning of any other taint, by a regular expression that matches a part of the key's name."""
+_WORK = "(upgrad|updat|drain|reboot|maint|terminat|delet|remov|decommission|remediat|quarantin)"
+UNFINISHED_WORK = re.compile(
+    rf"{_WORK}ing|=paused-for|(?=.*{_WORK}).*((state|status|phase)=|progress|ongoing|pending|required|needed)"
+)
+"""Matches the `name=value` of a label or a taint that tracks work on a node, but not `auto-upgrade=true`."""
+NO_WORK = re.compile(
+    "done|complete|succe|finished|idle|false|disabled|up-?to-?date|^(no|none|ok|ready|not-.*)$"
+)
+"""Matches the values which say that such work is over or isn't needed."""
 
 
 @lru_cache(maxsize=256)
@@ -91,10 +101,42 @@ def is_initializing(node: Node) -> bool:
     return "karpenter.sh/registered" in node.labels and "karpenter.sh/initialized" not in node.labels
 
 
+def find_unfinished_work(node: Node) -> list[str]:
+    """Quote the labels and taints which suggest that a node is in the middle of an upgrade or a removal."""
+    marks = [(f"the label {key}={value}", key, value) for key, value in node.labels.items() if value]
+    marks += [
+        (f"the taint {format_taint(one)}", one.key, one.value)
+        for one in node.taints
+        if not meaning_of(one.key)
+    ]
+    return [text for text, key, value in marks if _tracks_work(key, value)]
+
+
+@lru_cache(maxsize=1024)
+def _tracks_work(key: str, value: str) -> bool:
+    name, value = key.rpartition("/")[2].lower(), value.lower()
+    return bool(UNFINISHED_WORK.search(f"{name}={value}")) and not NO_WORK.search(value)
+
+
+def find_signs_of_trouble(node: Node) -> list[str]:
+    """Quote whatever says that a node shouldn't get pods at the moment, apart from a cordon."""
+    taints = [one for one in node.taints if one.key != UNSCHEDULABLE_TAINT.key and meaning_of(one.key)]
+    return [*(f"the taint {format_taint(one)}" for one in taints), *find_unfinished_work(node)]
+
+
+def describe_unfinished_work(node: Node) -> Iterator[str]:
+    """Advise leaving a node alone if it seems to be in the middle of an upgrade or a removal."""
+    if marks := find_unfinished_work(node):
+        yield (
+            f"Node {node.name} has {' and '.join(marks[:2])}, so it seems to be in maintenance or being removed. "
+            "Wait for that work to finish. If it has failed or is stuck, check the component that started it."
+        )
+
+
 def describe_lifecycle_taints(node: Node) -> Iterator[str]:
     """Explain each of these taints on a node."""
     for taint in {taint.key: taint for taint in reversed(node.taints)}.values():
-        is_cordon = node.unschedulable and taint.key == "node.kubernetes.io/unschedulable"
+        is_cordon = node.unschedulable and taint.key == UNSCHEDULABLE_TAINT.key
         if not is_cordon and (meaning := meaning_of(taint.key)):
             yield f"On node {node.name}, {format_taint(taint)} means that {meaning.text}. {meaning.advice}"
     if node.taints and is_initializing(node):

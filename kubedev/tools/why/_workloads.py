@@ -190,7 +190,8 @@ def _summarize(cluster: LoadedCluster, key: Key, pods: list[Pod]) -> SelectedWor
         elif fields.child("spec").boolean("paused"):
             blocked_by = "suspension"
             lines.append(
-                "It is paused, so it creates no new ReplicaSet until you run `kubectl rollout resume`."
+                "It is paused, so it creates no new ReplicaSet. Find out why before you run `kubectl rollout resume`, "
+                "which rolls out every change made since."
             )
         elif all(pod.phase == "Running" for pod in active):  # otherwise, it may be waiting for a pod
             blocked_by = "unknown"

@@ -79,6 +79,8 @@ def describe_insufficient_resource(shortage: InsufficientResource) -> str:
     if shortage.resource_name in (MEMORY, EPHEMERAL_STORAGE):
         unit = next((one for one in BINARY_UNITS if adds_up_when_rounded(numbers, one[0])), (1, ""))
     needed, free, capacity, used = (format_amount(shortage.resource_name, number, unit) for number in numbers)
+    if shortage.free < 0:
+        return f"{shortage.resource_name}: {needed} needed, 0 free ({capacity} allocatable, {used} already requested)"
     return format_shortage(shortage.resource_name, needed, free, capacity, used)
 
 

@@ -10,7 +10,7 @@ from typing import Any
 
 from kubedev.api.field_reader import Fields
 from kubedev.api.matching.node_selector import required_node_affinity
-from kubedev.api.objects import Pod
+from kubedev.api.objects import Node, Pod
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.scheduler.cache.snapshot import priority_of
 from kubedev.scheduler.cycle import Decision
@@ -53,7 +53,8 @@ WAITING_HINTS: Mapping[str, str] = {
     "CrashLoopBackOff": "It keeps failing. If it gets far enough to write a log, check that too.",
 }
 """Maps the kubelet's reason why a container is waiting to a hint about what to check."""
-PLUGIN_DOWN = "device plugin down"
+PLUGIN_DOWN, OTHER_SCHEDULER = "device plugin down", "other scheduler"
+INSTANCE_TYPE_LABEL = "node.kubernetes.io/instance-type"
 MAX_CHECKED_HOLDERS = 1000
 """How many pods with devices to check for crashes. Reading a pod's status is slow."""
 NODE_DOWN_TAINTS = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
@@ -90,6 +91,9 @@ def check_device_plugins(
     for resource, amount in compute_pod_resource_request(pod).scalar_resources.items():
         if "/" not in resource or not amount:
             continue
+        if not pod.node_name and (found := list(detect_other_scheduler(view, pod, resource))):
+            yield from found
+            continue
         lacking = {Cause(resource, kind) for kind in ("absent", "none", "unhealthy")}
         names = {name for group in groups if lacking.intersection(group.causes) for name in group.nodes}
         empty = {info.name for info in view.nodes if not info.allocatable.get(resource)}
@@ -98,12 +102,40 @@ def check_device_plugins(
         elif len(empty) == len(view.nodes):  # The pod needs the plugin, whatever else filters out the nodes.
             names = empty
         nodes = [info.node for info in view.nodes if info.name in names]
+        if not pod.node_name and any(free >= amount for free in free_on_selected_nodes(view, pod, resource)):
+            # The devices aren't what the pod lacks, so a plugin's trouble on a node that shows none is a distraction.
+            nodes = [
+                one for one in nodes if find_evidence(one, resource) or find_related_evidence(one, resource)
+            ]
         report = diagnose_plugin(dump, pod, resource, nodes) if nodes else PluginReport([])
         kind = PLUGIN_DOWN if report.is_down else "device plugin"
         found = [Finding(kind, tuple(report.lines), report.is_guess)] if report.lines else []
         needs_node = not pod.node_name and not find_dra_nodes(dump, resource)
         no_node = list(detect_missing_nodes(view, pod, resource, report.is_down)) if needs_node else []
         yield from found + no_node if report.is_failing else no_node + found
+
+
+def free_on_selected_nodes(view: SchedulerView, pod: Pod, resource: str) -> Iterator[int]:
+    """Yield the free amount of a resource on each node that matches the pod's selector."""
+    affinity, free = required_node_affinity(pod), free_by_node(view, resource)
+    return (free[info.name] for info in view.nodes if info.name in free and affinity.matches(info.node))
+
+
+def detect_other_scheduler(view: SchedulerView, pod: Pod, resource: str) -> Iterator[Finding]:
+    """Recognize a resource that pods run with, although no node advertises it."""
+    if any(resource in info.node.allocatable for info in view.nodes):
+        return
+    users = (one.pod for info in view.nodes for one in info.pods if one.resource.get(resource))
+    running = [one for one in users if one.phase == "Running"]
+    if user := min(running, key=lambda one: one.scheduler_name == pod.scheduler_name, default=None):
+        lines = (
+            f"No node advertises {resource}, but {key_of(user)} runs with it under {user.scheduler_name}.",
+            "That scheduler or an extender may count the resource itself. " + how_to_see_events(pod)
+            if user.scheduler_name == pod.scheduler_name
+            else f"That scheduler may count the resource itself, but this pod uses {pod.scheduler_name}. "
+            "Check its schedulerName, and whether a webhook should have set that field.",
+        )
+        yield Finding(OTHER_SCHEDULER, lines, guess=True)
 
 
 def detect_missing_nodes(
@@ -118,15 +150,26 @@ def detect_missing_nodes(
         return
     advertised = {name for info in view.nodes for name in info.allocatable.scalar_resources}
     if resource in advertised or not any(is_misspelling(resource, other) for other in advertised):
+        subject = "No node" if len(selected) == len(view.nodes) else "No node that the pod selects"
         lines = [
-            f"No node shows any sign of {resource}, in its capacity or in the labels that kubedev recognizes."
-            if len(selected) == len(view.nodes)
-            else f"No node that matches the pod's selector shows any sign of {resource}.",
+            f"{subject} has {resource} in its capacity, or a label that names the device and its vendor.",
+            *describe_instance_types(selected),
             "If such nodes come from a pool that has scaled to zero, it's up to the autoscaler to add one.",
         ]
         if pod.phase:  # so it exists in the cluster
             lines.append(f"An autoscaler says what it decided in the pod's events. {how_to_see_events(pod)}")
         yield Finding("no device node", tuple(lines), guess=True)
+
+
+def describe_instance_types(nodes: Sequence[Node]) -> Iterator[str]:
+    """List the nodes' instance types, rarest first. Only the reader can tell which of them have devices."""
+    names: dict[str, list[str]] = {}
+    for node in nodes:
+        if name := node.labels.get(INSTANCE_TYPE_LABEL):
+            names.setdefault(name, []).append(node.name)
+    if types := sorted(names, key=lambda name: len(names[name])):
+        listed = abbreviate([f"{name} ({abbreviate(names[name], 1)})" for name in types], 12)
+        yield f"kubedev doesn't know which instance types have such devices, so check these: {listed}."
 
 
 def find_failing_holders(

@@ -12,6 +12,7 @@ from kubedev.api.matching.label_selector import Selector
 from kubedev.api.matching.pod_affinity_terms import AffinityTerm, parse_affinity_terms
 from kubedev.api.objects import Node, Pod
 from kubedev.api.types.storage import PersistentVolume
+from kubedev.core.fits import InsufficientResource
 from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.plugins.node_ports import host_ports, ports_conflict
 from kubedev.scheduler.plugins.taint_toleration import (
@@ -24,7 +25,7 @@ from kubedev.scheduler.plugins.volumes.node_volume_limits import VolumeLimit
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.scheduler.status import Status
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why._lifecycle_taints import describe_lifecycle_taints
+from kubedev.tools.why._lifecycle_taints import describe_lifecycle_taints, describe_unfinished_work
 from kubedev.tools.why.missing_labels import describe_mismatch
 from kubedev.tools.why.wording import abbreviate, format_count, format_port, format_taint
 
@@ -42,10 +43,11 @@ MAX_NAMES = 4
 def describe_rejection(view: SchedulerView, pod: Pod, info: NodeInfo, status: Status) -> Iterator[str]:
     """Yield sentences that explain why one node was filtered out.
 
-    Some reasons, such as a resource shortage, yield nothing because the report explains them elsewhere.
+    Some reasons, such as a shortage of memory, yield nothing because the report explains them elsewhere.
     """
     if status.plugin in ("TaintToleration", "NodeUnschedulable"):
         yield from describe_lifecycle_taints(info.node)
+        yield from describe_unfinished_work(info.node)
     if status.plugin == "NodeAffinity":
         needed, actual = describe_mismatch(pod, info.node)
         if needed:
@@ -68,6 +70,10 @@ def describe_rejection(view: SchedulerView, pod: Pod, info: NodeInfo, status: St
                 f"That is a skew of {why.skew}, but maxSkew is {why.max_skew}."
             )
             yield from describe_emptiest_domain(view, pod, why)
+        elif isinstance(why, InsufficientResource) and "/" in why.resource_name and why.capacity:
+            schedulers = {one.pod.scheduler_name for one in info.pods if one.resource.get(why.resource_name)}
+            for name in sorted(schedulers - {pod.scheduler_name}):
+                yield f"Some pods with {why.resource_name} on node {info.name} use another scheduler, {name}."
         elif isinstance(why, VolumeLimit):
             yield (
                 f"The volume limit for {why.driver} is {why.limit}. The node has {why.attached} attached, "

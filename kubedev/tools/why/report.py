@@ -25,6 +25,7 @@ from kubedev.tools.why._repeated_rejections import describe_repeated_rejections
 from kubedev.tools.why.amounts import amounts_by_name
 from kubedev.tools.why.certainty import Verdict, collect_caveats
 from kubedev.tools.why.findings import (
+    OTHER_SCHEDULER,
     PLUGIN_DOWN,
     check_device_plugins,
     describe_failing_holders,
@@ -63,6 +64,11 @@ from kubedev.tools.why.wording import abbreviate, format_port
 __all__ = ["VERSION", "build_report", "explain_pod"]
 
 VERSION = "kubedev.why/v1"
+MISLEADING_CHANGES = {
+    PLUGIN_DOWN: ("request removed", "devices healthy again"),
+    OTHER_SCHEDULER: ("request removed", "resource name"),
+}
+"""For each kind of finding, the kinds of changes to leave out, because they would fix the wrong thing."""
 Values = dict[str, Any]
 
 
@@ -283,11 +289,8 @@ def decision_report(
     ]
     findings.sort(key=lambda finding: (finding.kind != PLUGIN_DOWN, finding.guess))
     remedies = find_remedies(view, pod, decision, groups, [holder for holder, _ in failing])
-    if any(
-        finding.kind == PLUGIN_DOWN for finding in findings
-    ):  # Neither the pod nor the hardware is at fault.
-        misleading = {"request removed", "devices healthy again"}
-        remedies = tuple(one for one in remedies if not misleading & {change.kind for change in one.changes})
+    misleading = {kind for finding in findings for kind in MISLEADING_CHANGES.get(finding.kind, ())}
+    remedies = tuple(one for one in remedies if not misleading & {change.kind for change in one.changes})
     return report | {
         "findings": list(map(finding_to_json, findings)),
         "groups": list(map(group_to_json, groups)),

@@ -105,7 +105,7 @@ class ReportFormatter:
             yield "  That node's kubelet decides whether to run the pod."
         elif state == "bound" and pod["findings"]:
             yield f"{name} is scheduled on {pod['node']}, but {self.style('it is waiting to run', 'bad')}."
-            yield from format_findings(pod)
+            yield from format_findings(pod["findings"])
         elif state == "bound":
             yield f"{name} is already scheduled on {pod['node']}."
         elif state in ("succeeded", "failed"):
@@ -115,7 +115,7 @@ class ReportFormatter:
             verdict = self.style("was rejected or terminated", "bad")
             yield f"{name} {verdict} on {pod['node'] or 'its node'}."
             yield from self.format_rejection(pod["refusal"])
-            yield from self.format_section("The device plugin", format_findings(pod))
+            yield from self.format_section("The device plugin", format_findings(pod["findings"]))
         elif pod["scheduled"]:
             yield f"{name} {self.style('can be scheduled', 'good')} on {pod['node']}."
             yield f"  The scheduler found {format_node_count(pod['feasible'])} where the pod fits."
@@ -145,10 +145,13 @@ class ReportFormatter:
         requests += [f"host port {port}" for port in pod["host_ports"]]
         requests += [f"devices through the claim {name}" for name in pod.get("claims", ())]
         yield f"  The pod requests {', '.join(requests) or 'no resources'}."
-        yield from self.format_section("What's going on", format_findings(pod))
+        findings = format_findings(one for one in pod["findings"] if not is_side_issue(one, pod))
+        yield from self.format_section("What's going on", findings)
         if "remedies" in pod:
-            reasons = [line for group in pod["groups"] for line in self.format_group(group)]
+            reasons = [line for group in device_nodes_first(pod) for line in self.format_group(group)]
             yield from self.format_section("Why it doesn't fit", reasons)
+            findings = format_findings(one for one in pod["findings"] if is_side_issue(one, pod))
+            yield from self.format_section("Also worth checking", findings)
             yield from self.format_section("What would make it fit", self.format_remedies(pod))
         is_moot = only_plugin_can_help(pod) and not self._explain
         if pod.get("preemption") and not is_moot:
@@ -208,7 +211,10 @@ class ReportFormatter:
             return
         yield "  kubedev tested each option with its scheduler. The arrow shows the node that the pod would get."
         if pod["controller"]:
-            yield f"  {pod['controller']} manages this pod, so make any pod changes in the workload's pod template."
+            yield (
+                f"  {pod['controller']} manages this pod, so make any pod changes in the workload's pod template. "
+                "That may restart its other pods."
+            )
         for number, remedy in enumerate(pod["remedies"], 1):
             changes = remedy["moves"]
             adds_node = any(change["kind"] == ADD_NODE_KIND for change in changes) and not self._explain
@@ -291,7 +297,8 @@ class ReportFormatter:
         yield from self.format_section("The node now", self.format_node_state(rejection))
         steps = [
             f"  {rejection['next']}",
-            "  Kubernetes never restarts this pod. Delete it and, unless a controller replaces it, create it again.",
+            "  Kubernetes never restarts this pod. Save its manifest and any logs before you delete it.",
+            "  Unless a controller replaces it, create it again once the cause is fixed.",
         ]
         if rejection["replacement"]:
             steps.append(f"  A replacement would be scheduled on {rejection['replacement']}.")
@@ -310,7 +317,7 @@ class ReportFormatter:
             if usage["allocatable"] is None:
                 yield "    The node doesn't advertise this resource."
             elif usage["unhealthy"]:
-                yield f"    Unhealthy devices: {usage['unhealthy']} of {usage['capacity']}"
+                yield f"    Unhealthy or withdrawn devices: {usage['unhealthy']} of {usage['capacity']}"
             if pods := format_holders(rejection["holders"], usage["resource"]):
                 yield f"    Requested by {pods}"
         if rejection["settings"]:
@@ -326,11 +333,29 @@ class ReportFormatter:
             )
 
 
+def shortage_kinds(group: Values) -> set[str]:
+    return {cause["kind"] for cause in group["causes"]}
+
+
+def device_nodes_first(pod: Values) -> list[Values]:
+    """Put the nodes that are known to have the pod's devices first, and those that lack them last."""
+    if not any("/" in name for name in pod["requests"]):
+        return list(pod["groups"])
+    return sorted(pod["groups"], key=lambda group: ("absent" in shortage_kinds(group), not group["causes"]))
+
+
+def is_side_issue(finding: Values, pod: Values) -> bool:
+    """Return whether a finding only guesses about a plugin, while some node with the devices has a clear shortage."""
+    is_guess = finding["kind"] == "device plugin" and finding["guess"]
+    shortages = map(shortage_kinds, pod.get("groups", ()))
+    return is_guess and any(kinds and kinds <= {"in use", "too small"} for kinds in shortages)
+
+
 def only_plugin_can_help(pod: Values) -> bool:
     """Return whether the plugin is down, and no node would have room even if other pods were gone."""
     if not any(finding["kind"] == PLUGIN_DOWN for finding in pod["findings"]):
         return False
-    is_full = any({cause["kind"] for cause in group["causes"]} == {"in use"} for group in pod["groups"])
+    is_full = any(shortage_kinds(group) == {"in use"} for group in pod["groups"])
     return not is_full and not (pod["preemption"] and pod["preemption"]["helps"])
 
 
@@ -368,8 +393,8 @@ def escape_strings(value: Any) -> Any:
     return escape_control_chars(value) if isinstance(value, str) else value
 
 
-def format_findings(pod: Values) -> list[str]:
-    return [f"  {on_one_line(line)}" for finding in pod["findings"] for line in finding["lines"]]
+def format_findings(findings: Iterable[Values]) -> list[str]:
+    return [f"  {on_one_line(line)}" for finding in findings for line in finding["lines"]]
 
 
 def on_one_line(text: str) -> str:

@@ -21,7 +21,7 @@ __all__ = [
 CAUSE_DESCRIPTIONS: Mapping[str, str] = {
     "absent": "The node doesn't advertise {resource} at all.",
     "none": "The node advertises 0 allocatable {resource}.",
-    "unhealthy": "The node would have enough {resource} if all of its devices were healthy.",
+    "unhealthy": "The node has enough {resource} in its capacity, but devices are unhealthy or have been withdrawn.",
     "too small": "The pod requests more {resource} than the node could provide even if it were empty.",
     "in use": "Other pods have already requested too much of the node's allocatable {resource}.",
     "overflow": "An amount of {resource} on the node is so large that the scheduler miscounts it.",

@@ -18,13 +18,14 @@ from kubedev.tools.why._containers import (
     how_to_see_events,
     pod_status,
 )
-from kubedev.tools.why._lifecycle_taints import is_initializing, meaning_of
-from kubedev.tools.why._plugins.candidates import Plugin, find_plugins
+from kubedev.tools.why._lifecycle_taints import find_signs_of_trouble
+from kubedev.tools.why._plugins.candidates import Plugin, find_plugins, is_accelerator
 from kubedev.tools.why._plugins.daemon_sets import describe_exclusion
 from kubedev.tools.why._plugins.hardware import (
     find_dra_nodes,
     find_evidence,
     find_related_evidence,
+    find_similar_node,
     offered_instead,
     offers,
 )
@@ -35,7 +36,10 @@ from kubedev.tools.why.wording import abbreviate, format_count
 
 MAX_DIAGNOSES = 3
 MAX_NEIGHBORS = 3
-NO_EVIDENCE = "That only matters if the node has such devices, and nothing in the input shows that it does."
+NO_EVIDENCE = "That only matters if the node has such devices, and kubedev can't tell whether it does."
+SECOND_PLUGIN = (
+    "A node may run its plugin as a system service, and adding a second plugin can break its devices."
+)
 
 
 class Diagnosis(NamedTuple):
@@ -90,8 +94,12 @@ def diagnose_plugin(dump: Dump, pod: Pod, resource: str, nodes: Sequence[Node]) 
             found = found._replace(is_broken=not is_offered, doubt=doubt)
         elif found.is_broken and not affinity.matches(node):
             found = found._replace(doubt="The node doesn't match the pod's selector, so this may not matter.")
-        elif found.is_broken and (is_initializing(node) or any(meaning_of(one.key) for one in node.taints)):
-            found = found._replace(doubt="The node itself isn't ready for pods, which may be the real cause.")
+        elif found.is_broken and (signs := " and ".join(find_signs_of_trouble(node)[:2])):
+            found = found._replace(
+                doubt=f"The node has {signs}, so look into that before you change the plugin."
+            )
+        elif found.is_broken and not found.is_failing and (names := _find_new_names(node, resource)):
+            found = found._replace(doubt=f"The node offers {names[0]}, so its devices may have moved there.")
         groups.setdefault((found.plugin, found.problem, found.doubt), (found, []))[1].append(node.name)
     if not groups:
         return PluginReport([])
@@ -112,6 +120,12 @@ def diagnose_plugin(dump: Dump, pod: Pod, resource: str, nodes: Sequence[Node]) 
     return PluginReport(lines, first.is_broken, not is_sure, first.is_failing)
 
 
+def _find_new_names(node: Node, resource: str) -> list[str]:
+    """Return the accelerators that a node offers, if it seems to have just lost this resource."""
+    has_lost = is_accelerator(resource) and count_unhealthy(resource, node)
+    return [name for name in node.allocatable if has_lost and is_accelerator(name) and offers(node, name)]
+
+
 def _rank(found: Diagnosis) -> tuple[bool, ...]:
     """Return a sort key that puts the likeliest cause first."""
     return not found.is_broken, bool(found.doubt), not found.is_failing
@@ -128,11 +142,14 @@ def _describe_candidates(plugins: Sequence[Plugin], resource: str) -> str:
 
 def _describe_absence(dump: Dump, resource: str) -> Iterator[str]:
     yield f"A node usually gets {resource} from a device plugin, but no pod or DaemonSet in the input looks like one."
-    if not any(kind == "DaemonSet" for kind, _, _ in dump.documents):
+    if working := [node.name for node in dump.nodes if offers(node, resource)]:
+        yield f"Something does provide it on {abbreviate(working, 2)}, so find out what before you install a plugin."
+    elif not any(kind == "DaemonSet" for kind, _, _ in dump.documents):
         yield "The input has no DaemonSets at all, so the plugin may be missing only from the input."
     else:
         yield "It may not be installed, or the input may lack its namespace or be anonymized."
     yield "To look for it, run: kubectl get daemonsets,pods -A -o wide"
+    yield SECOND_PLUGIN
 
 
 def _diagnose_node(
@@ -148,7 +165,9 @@ def _diagnose_node(
     if not is_expected:
         return None
     named = [one for one in plugins if one.is_named_after(resource)] or plugins
-    return next((one for one in present if one.plugin in named), None) or _diagnose_missing_pod(named, node)
+    if running := next((one for one in present if one.plugin in named), None):
+        return running
+    return _compare_with_working_node(dump, named, node, resource) or _diagnose_missing_pod(named, node)
 
 
 def _newest_active(pod: Pod) -> tuple[bool, float]:
@@ -165,10 +184,17 @@ def _diagnose_pod(dump: Dump, plugin: Plugin, node: Node, resource: str) -> Diag
     is_broken = False
     if count_unhealthy(resource, node) and offers(node, resource):
         problem = "The plugin is running, and reports unhealthy devices."
-    elif count_unhealthy(resource, node):
-        problem = "The plugin is running, but all devices are unhealthy or it has lost its connection to the kubelet."
     elif others := offered_instead(node, resource):
         problem = f"The plugin is running, but the node offers {', '.join(others)} instead."
+        if count_unhealthy(resource, node):
+            problem += (
+                " If the devices have just moved there, the old name keeps its capacity for five minutes."
+            )
+    elif count_unhealthy(resource, node):
+        problem = (
+            "The plugin is running, but no device is allocatable. They may be unhealthy or have a new resource name, "
+            "or the plugin may have lost its connection to the kubelet."
+        )
     else:
         is_broken, problem = True, "The plugin is running, but it has found or registered no devices."
     return Diagnosis(plugin, problem, (subject, how_to_read_log(pod)), is_broken)
@@ -211,16 +237,36 @@ def _describe_neighbors(dump: Dump, plugin: Plugin, node_name: str) -> Iterator[
         yield f"Also check {abbreviate(others, 4)}."
 
 
-def _diagnose_missing_pod(plugins: Sequence[Plugin], node: Node) -> Diagnosis:
-    def distance(plugin: Plugin) -> tuple[bool, bool, int]:
-        """A plugin is closer to running there if the node has its selector's label, but with another value."""
-        reason = describe_exclusion(plugin.template, node)
-        return bool(reason), not describe_mismatch(plugin.template, node)[1], len(reason)
+def _compare_with_working_node(
+    dump: Dump, plugins: Sequence[Plugin], node: Node, resource: str
+) -> Diagnosis | None:
+    """Clear the plugins of blame if a similar node offers the resource without a pod of any of them."""
+    if any(plugin.reported_pods > len(plugin.pods) for plugin in plugins):
+        return None  # The other node's pod may only be missing from the input.
+    without_pod = (one for one in dump.nodes if not any(one.name in plugin.pods for plugin in plugins))
+    other = find_similar_node(dump, node, (one for one in without_pod if offers(one, resource)))
+    if other is None:
+        return None
+    problem = f"The node has no plugin pod, but neither does {other.name}, which offers {resource}."
+    advice = "So the missing pod probably isn't the cause. Compare the two nodes' services, drivers and logs."
+    return Diagnosis(plugins[0], problem, (SECOND_PLUGIN,), is_broken=False, doubt=advice)
 
-    plugin = min(plugins, key=distance)
+
+def _diagnose_missing_pod(plugins: Sequence[Plugin], node: Node) -> Diagnosis:
+    def distance(plugin: Plugin) -> tuple[bool, bool, bool, int]:
+        """A plugin is closest to running there if its selector matches, and next if a label only has another value."""
+        reason = describe_exclusion(plugin.template, node)
+        needed, actual = describe_mismatch(plugin.template, node)
+        return bool(reason), bool(needed), not actual, len(reason)
+
+    plugin, *others = sorted(plugins, key=distance)
     reason = describe_exclusion(plugin.template, node)
     describe = kubectl_command("describe daemonset", [plugin.name], f"--namespace={plugin.namespace}")
-    details = (f"To see its settings and events, run: {describe}",)
+    details: tuple[str, ...] = (f"To see its settings and events, run: {describe}",)
+    if others and describe_mismatch(others[0].template, node)[1]:
+        details += (f"{others[0]} stays away too. {describe_exclusion(others[0].template, node)}",)
+    elif reason and not describe_mismatch(plugin.template, node)[1]:
+        details += (f"Check the node before you change the DaemonSet. {SECOND_PLUGIN}",)
     if not reason and plugin.reported_pods > len(plugin.pods):
         doubt = "Its DaemonSet reports more pods than the input has, so the input may be incomplete."
         return Diagnosis(plugin, f"The input has no pod of {plugin} there.", details, False, doubt=doubt)

@@ -1,5 +1,9 @@
 """Look for evidence that a node has the devices behind a resource. A node's name and taints aren't evidence."""
 
+import re
+from collections.abc import Iterable
+
+from kubedev.api.field_reader import Fields
 from kubedev.api.objects import Node
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.why._plugins.candidates import is_accelerator, words_in
@@ -42,6 +46,18 @@ def find_dra_nodes(dump: Dump, resource: str) -> set[str]:
     wanted = words_in(resource.partition("/")[0]) | {"gpu"}
     slices = dump.of("ResourceSlice") if is_accelerator(resource) else ()
     return {one.node_name for one in slices if wanted <= words_in(one.driver)}
+
+
+def find_similar_node(dump: Dump, node: Node, others: Iterable[Node]) -> Node | None:
+    """Return one of the other nodes that runs the same operating system, in any version."""
+    system = _operating_system(dump, node)
+    return next((other for other in others if _operating_system(dump, other) == system), None)
+
+
+def _operating_system(dump: Dump, node: Node) -> str:
+    read = dump.node_documents.get(node.name)
+    image = Fields.of(read() if read else None).child("status").child("nodeInfo").text("osImage")
+    return re.sub(r"[\d.]+", "", image)
 
 
 def _is_related(name: str, resource: str) -> bool:

@@ -11,7 +11,7 @@ from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.rejection_groups import Group
 from kubedev.tools.why.remedies.change import ChangeResult, ProposedChange, fits_without
-from kubedev.tools.why.remedies.safety import is_tied_to_node
+from kubedev.tools.why.remedies.safety import must_keep_running
 
 MAX_NODES = 4
 MAX_HOLDERS = 64
@@ -32,7 +32,7 @@ def find_device_holders(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
     ]
     for node in list(dict.fromkeys(nodes))[:MAX_NODES]:
         candidates = (one for one in running if one.node_name == node or key_of(one) in named)
-        victims = [one for one in candidates if not is_tied_to_node(one)][:MAX_HOLDERS]
+        victims = [one for one in candidates if not must_keep_running(one)][:MAX_HOLDERS]
         if victims and fits_without(view, pod, victims):
             for spared in sorted(victims, key=lambda one: -priority_of(one)):
                 others = [one for one in victims if one is not spared]
@@ -49,7 +49,8 @@ def propose_smaller_claims(groups: tuple[Group, ...]) -> Iterator[ProposedChange
             yield ProposedChange(
                 cost=30,
                 kind="smaller request",
-                description=f"Lower request {counts.request} of the ResourceClaim {counts.claim} to {counts.usable}",
+                description=f"Lower request {counts.request} of the ResourceClaim {counts.claim} to {counts.usable}, "
+                "if that is enough for every pod that uses the claim or its template",
                 instructions=f"Recreate the claim or its template with `count: {counts.usable}`, and then the pod.",
                 apply=partial(_lower_count, counts=counts),
                 recreates_pod=True,

@@ -60,7 +60,7 @@ def propose_label_changes(
         yield ProposedChange(
             cost=28,
             kind="node affinity preferred",
-            description="Make the pod's node affinity a preference instead of a requirement",
+            description="Make the pod's node affinity a preference, if the pod can run on other nodes",
             instructions="Recreate the pod with each term under preferredDuringSchedulingIgnoredDuringExecution, "
             "as `{weight: 100, preference: TERM}`.",
             apply=edit_pod(lambda pod: replace(pod, affinity=without_required_node_affinity(pod))),

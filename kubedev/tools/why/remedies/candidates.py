@@ -9,6 +9,7 @@ Each change has a `cost`, which says how disruptive it is compared with the othe
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
+from itertools import islice
 from typing import Any
 
 from kubedev.api.immutable import replace
@@ -16,14 +17,20 @@ from kubedev.api.names import label_value_problems
 from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.selectors import Taint, Toleration
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why._lifecycle_taints import LEAVING, is_initializing, meaning_of
+from kubedev.tools.why._lifecycle_taints import (
+    LEAVING,
+    find_signs_of_trouble,
+    is_initializing,
+    meaning_of,
+)
+from kubedev.tools.why._plugins.hardware import offered_instead, offers
 from kubedev.tools.why.amounts import format_amount
 from kubedev.tools.why.rejection_details import similar_names, volume_claim_names, with_claim
 from kubedev.tools.why.rejection_groups import Group, count_unhealthy
 from kubedev.tools.why.remedies._claimed_devices import propose_smaller_claims
 from kubedev.tools.why.remedies.add_labels import propose_label_changes
 from kubedev.tools.why.remedies.change import ProposedChange, edit_node, edit_pod
-from kubedev.tools.why.remedies.other_resources import propose_other_resources
+from kubedev.tools.why.remedies.other_resources import is_misspelling, propose_other_resources
 from kubedev.tools.why.remedies.reduce_requests import cap_requests, container_request, pod_level_request
 from kubedev.tools.why.remedies.safety import kubectl_command
 from kubedev.tools.why.wording import format_taint
@@ -41,12 +48,18 @@ SPREAD_RELAXATIONS: tuple[tuple[int, str, str, str, dict[str, Any]], ...] = (
     (
         35,
         "spread preferred",
-        "Make the pod's topology spread a preference instead of a requirement",
+        "Make the pod's topology spread a preference, if one failure may take down more of these pods",
         "whenUnsatisfiable: ScheduleAnyway",
         {"when_unsatisfiable": "ScheduleAnyway", "min_domains": None},
     ),
 )
 """The ways to relax a topology spread constraint, as (cost, kind, description, YAML setting, changed fields)."""
+SYSTEM_TAINTS = (
+    "node-role.kubernetes.io/control-plane",
+    "node-role.kubernetes.io/master",
+    "CriticalAddonsOnly",
+)
+"""The taints that keep workloads from starving the cluster's own components."""
 
 
 def propose_changes(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[ProposedChange]:
@@ -79,18 +92,25 @@ def propose_tolerations(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
         yield ProposedChange(
             cost=60 if from_condition else 10,
             kind="toleration",
-            description=f"Tolerate the taint {format_taint(taint)}",
+            description=f"Tolerate the taint {format_taint(taint)}, if those nodes are meant for pods like this one",
             instructions=f"Add this to the pod's spec.tolerations: {entry}",
             apply=edit_pod(partial(with_toleration, added=added)),
         )
 
 
 def reserving_taint(view: SchedulerView, group: Group) -> Taint | None:
-    """Return the taint that blocks the pod in a group, unless it may mean that the nodes can't run pods."""
+    """Return the taint that blocks the pod in a group, unless the pod should stay off those nodes."""
     if group.taint is None or meaning_of(group.taint.key):
         return None
-    nodes = filter(None, map(view.node, group.nodes))
-    return None if all(is_initializing(info.node) for info in nodes) else group.taint
+    if group.taint.key in SYSTEM_TAINTS and len(view.nodes) > 1:
+        return None
+    return group.taint if any(is_settled(view, name) for name in group.nodes) else None
+
+
+def is_settled(view: SchedulerView, name: str) -> bool:
+    """Return whether nothing suggests that a node is starting, unhealthy, being upgraded or about to be deleted."""
+    info = view.node(name)
+    return info is not None and not is_initializing(info.node) and not find_signs_of_trouble(info.node)
 
 
 def with_toleration(pod: Pod, added: Toleration) -> Pod:
@@ -104,7 +124,7 @@ def propose_removing_taints(
     """Propose removing each blocking taint from one node.
 
     We pick the node that the scheduler would choose if the pod tolerated the taint. If the scheduler wouldn't choose a
-    node from this group, we pick the group's closest node.
+    settled node from this group, we pick the first one.
     """
     for group in groups:
         taint = reserving_taint(view, group)
@@ -112,11 +132,12 @@ def propose_removing_taints(
             continue
         added = Toleration(taint.key, "Exists", "", taint.effect)
         name = view.decide(with_toleration(pod, added), preempting=False).node_name
-        name = name if name in group.nodes else group.closest
+        name = next(one for one in (name, *group.nodes) if one in group.nodes and is_settled(view, one))
         yield ProposedChange(
             cost=27,
             kind="taint gone",
-            description=f"Remove the taint {format_taint(taint)} from node {name}",
+            description=f"Find out why node {name} has the taint {format_taint(taint)}, "
+            "and remove it only if the node should be open to all pods",
             instructions=kubectl_command("taint node", [name, f"{format_taint(taint)}-"]),
             apply=edit_node(name, partial(without_taint, taint=taint)),
         )
@@ -139,7 +160,7 @@ def propose_recovering_nodes(
                     cost=55,
                     kind="node ready",
                     description=f"Get node {name} ready",
-                    instructions="The taint goes away once the node is healthy. Start with: "
+                    instructions="Leave it to whatever set the taint to remove it. Start with: "
                     + kubectl_command("describe node", [name]),
                     apply=edit_node(name, without_lifecycle_taints),
                 )
@@ -165,7 +186,7 @@ def propose_allowing_preemption(
         yield ProposedChange(
             cost=12,
             kind="preemption policy",
-            description="Allow the pod to preempt lower-priority pods",
+            description="Allow the pod to preempt lower-priority pods, if they can afford to lose their work",
             instructions="Recreate the pod with a PriorityClass that has the same value and `preemptionPolicy: "
             "PreemptLowerPriority`.",
             apply=edit_pod(lambda pod: replace(pod, preemption_policy="PreemptLowerPriority")),
@@ -176,29 +197,38 @@ def propose_allowing_preemption(
 def propose_similar_claims(
     view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
 ) -> Iterator[ProposedChange]:
-    """Propose replacing a missing PersistentVolumeClaim with an existing one that has a similar name."""
+    """Propose replacing a missing PersistentVolumeClaim with an unused one, if its name looks like a typo."""
     existing = volume_claim_names(view, pod.namespace)
     for name in [volume.claim_name for volume in pod.volumes if volume.claim_name]:
         for other in similar_names(name, existing) if name not in existing else ():
+            if not is_misspelling(name, other) or is_claim_in_use(view, pod.namespace, other):
+                continue
             yield ProposedChange(
                 cost=15,
                 kind="claim name",
-                description=f"Use the claim {other} instead of {name}, which isn't in the dump",
+                description=f"Use the claim {other} instead of {name}, which isn't in the dump, "
+                "if that is a typo and the pod may write to this claim's data",
                 instructions=f"Recreate the pod with `claimName: {json.dumps(other)}`.",
                 apply=edit_pod(partial(with_claim, name=name, other=other)),
                 recreates_pod=True,
             )
 
 
+def is_claim_in_use(view: SchedulerView, namespace: str, name: str) -> bool:
+    """Return whether a pod on any node mounts a PersistentVolumeClaim."""
+    pods = (one.pod for info in view.nodes for one in info.pods if one.pod.namespace == namespace)
+    return any(volume.claim_name == name for pod in pods for volume in pod.volumes)
+
+
 def propose_uncordoning(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[ProposedChange]:
-    """Propose uncordoning each of the first few cordoned nodes."""
+    """Propose uncordoning each of the first few cordoned nodes that show no reason for their cordon."""
     for group in groups:
         if group.plugin == "NodeUnschedulable":
-            for name in (name for name in group.nodes[:5] if not is_leaving(view, name)):
+            for name in islice((name for name in group.nodes if is_settled(view, name)), 5):
                 yield ProposedChange(
                     cost=11,
                     kind="uncordon",
-                    description=f"Uncordon node {name}",
+                    description=f"Find out why node {name} was cordoned, and uncordon it only if that reason is gone",
                     instructions=kubectl_command("uncordon", [name]),
                     apply=edit_node(name, without_cordon),
                 )
@@ -239,7 +269,7 @@ def propose_smaller_requests(
             yield ProposedChange(
                 cost=30,
                 kind="smaller request",
-                description=f"Lower the pod's total request for {new_totals}",
+                description=f"Lower the pod's total request for {new_totals}, if the workload needs no more",
                 instructions=f"Recreate the pod with {'; '.join(describe_request_settings(lowered, max_amounts))}.",
                 apply=edit_pod(partial(with_capped_requests, max_amounts=max_amounts)),
                 recreates_pod=True,
@@ -271,18 +301,21 @@ def with_capped_requests(pod: Pod, max_amounts: Mapping[str, int]) -> Pod:
 def propose_repairing_devices(
     view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
 ) -> Iterator[ProposedChange]:
-    """Propose repairing a node's unhealthy devices."""
+    """Propose repairing a node's unhealthy devices, unless they seem to have moved to another resource name."""
     for group in groups:
         for cause in group.causes:
             info = view.node(group.closest)
             if cause.kind != "unhealthy" or info is None:
                 continue
             name, node = cause.resource, info.node
+            if not offers(node, name) and offered_instead(node, name):
+                continue
             count, capacity = count_unhealthy(name, node), node.capacity[name]
             yield ProposedChange(
                 cost=40,
                 kind="devices healthy again",
-                description=f"Repair the unhealthy {name} devices on node {node.name} ({count} of {capacity})",
+                description=f"Look for unhealthy {name} devices on node {node.name}, "
+                f"where {count} of {capacity} can't be allocated, and repair them",
                 instructions=f"Check the device plugin's logs on {node.name}, and then the hardware.",
                 apply=edit_node(node.name, partial(with_healthy_devices, resource=name)),
             )
@@ -318,7 +351,7 @@ def propose_relaxing_rules(
             yield ProposedChange(
                 cost=35,
                 kind=f"pod {rule_name} preferred",
-                description=f"Make the pod {rule_name} a preference instead of a requirement",
+                description=f"Make the pod {rule_name} a preference, if the workload is safe without that rule",
                 instructions="Recreate the pod with each term under "
                 "preferredDuringSchedulingIgnoredDuringExecution, as `{weight: 100, podAffinityTerm: TERM}`.",
                 apply=edit_pod(partial(without_required_terms, affinity_field=affinity_field)),

@@ -31,7 +31,7 @@ from kubedev.tools.why.remedies.change import (
     fits_without,
     remove_pods,
 )
-from kubedev.tools.why.remedies.safety import is_tied_to_node
+from kubedev.tools.why.remedies.safety import must_keep_running
 
 __all__ = ["propose_adding_node", "propose_removing_pods"]
 
@@ -48,18 +48,18 @@ def propose_removing_pods(
 ) -> Iterator[ProposedChange]:
     """Propose removing other pods to make room. `failing` pods go first, and the rest are chosen as in preemption.
 
-    DaemonSet pods and static pods are never picked, because they would come right back.
+    DaemonSet pods, static pods and the cluster's own components are never picked.
     """
-    failing = [one for one in failing if not is_tied_to_node(one)]
+    failing = [one for one in failing if not must_keep_running(one)]
     victims = choose_failing_first(view, pod, groups, failing) if failing else ()
     if victims := victims or choose_victims(view, pod, groups):
         yield ProposedChange(
             cost=50,
             kind="pods gone",
             description=f"Free up node {victims[0].node_name} by removing {', '.join(map(key_of, victims))}",
-            instructions="Scale down or delete the failing workload, so that no new pod takes its place."
+            instructions="Ask the owner to fix or stop what is failing. The same workload may also have healthy pods."
             if all(one in failing for one in victims)
-            else "Wait for the workload to finish, scale it down, or move it to another node.",
+            else "Wait for the workload to finish, or ask its owner to move or stop it, which may lose work.",
             apply=remove_pods(victims),
         )
 
@@ -80,11 +80,13 @@ def choose_failing_first(
 
 
 def choose_victims(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Sequence[Pod]:
-    """Return the pods to remove, none of which is tied to its node."""
+    """Return the pods to remove, none of which has to keep running."""
     victims = find_victims(view, pod, groups)
-    if any(map(is_tied_to_node, victims)):
+    if any(map(must_keep_running, victims)):
         pods = (one.pod for info in view.nodes for one in info.pods)
-        protected = [replace(one, priority=HIGHEST_PRIORITY) if is_tied_to_node(one) else one for one in pods]
+        protected = [
+            replace(one, priority=HIGHEST_PRIORITY) if must_keep_running(one) else one for one in pods
+        ]
         cache = Cache.of([info.node for info in view.nodes], protected)
         victims = find_victims(view.with_cache(cache), pod, groups)
     return victims or find_device_holders(view, pod, groups)
@@ -136,7 +138,7 @@ def propose_adding_node(view: SchedulerView) -> Iterator[ProposedChange]:
             cost=70,
             kind=ADD_NODE_KIND,
             description=f"Add another node like {node.name}",
-            instructions="Give it the same resources, labels and taints.",
+            instructions="Give it the same resources, and the same labels and taints apart from temporary ones.",
             apply=partial(add_node, new_node=new_node, daemon_pods=daemon_pods, template_name=node.name),
         )
 

@@ -42,7 +42,7 @@ def propose_other_resources(
     for name in sorted(insufficient):
         for other in sorted(advertised - set(requests)) if name not in advertised else ():
             if is_misspelling(name, other):
-                description = f"Request {other} instead of {name}, which no node has"
+                description = f"Request {other} instead of {name}, which no node advertises"
                 apply = edit_pod(partial(rename_resource, name=name, new_name=other))
                 yield ProposedChange(
                     cost=15,
@@ -54,10 +54,10 @@ def propose_other_resources(
                 )
         if name not in advertised:
             description = (
-                f"Remove the request for {name}, which no node has, if the workload can run without it"
+                f"Remove the request for {name}, which no node advertises, if the workload can run without it"
             )
             instructions = (
-                "Otherwise, add a node that has it, or check the plugin or scheduler that provides it."
+                "Otherwise, check the plugin or scheduler that provides it, or add a node that has it."
             )
             yield ProposedChange(
                 cost=75,

@@ -91,7 +91,7 @@ def propose_stopping_old_pod_first(view: SchedulerView, pod: Pod) -> Iterator[Pr
             kind="rolling update",
             description=(
                 f"Let the Deployment stop an old pod such as {key_of(old)} first, "
-                "leaving the Deployment one replica short for a while"
+                "if it can spare a replica in every update (with only one, that is an outage)"
             ),
             instructions=kubectl_command(
                 "patch deployment", [deployment], f"--namespace={pod.namespace}", "--patch", patch

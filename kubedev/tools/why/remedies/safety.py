@@ -21,6 +21,8 @@ HARDWARE_VALUE = re.compile(
     r"|\b(arm|mig|spot|east|west|north|south|central)\b|[a-z]\d"
 )
 """Values that name hardware or a location. A letter followed by a digit is often a model, such as `h100`."""
+CRITICAL_PRIORITY = 2_000_000_000
+"""The value of the PriorityClass `system-cluster-critical`."""
 
 
 def kubectl_command(command: str, operands: Sequence[str], *flags: str) -> str:
@@ -46,6 +48,11 @@ def can_add_label(pod: Pod, node: Node, key: str, value: str) -> bool:
     if any(constraint.topology_key == key for constraint in pod.topology_spread_constraints):
         return False
     return bool(GROUPING_KEY.fullmatch(key.lower())) and not HARDWARE_VALUE.search(value.lower())
+
+
+def must_keep_running(pod: Pod) -> bool:
+    """Return whether removing a pod would be pointless, or could break the cluster as removing its DNS server does."""
+    return is_tied_to_node(pod) or pod.namespace == "kube-system" or (pod.priority or 0) >= CRITICAL_PRIORITY
 
 
 def is_tied_to_node(pod: Pod) -> bool:

@@ -24,7 +24,7 @@ from kubedev.tools.why.remedies.candidates import propose_changes
 from kubedev.tools.why.remedies.change import ADD_NODE_KIND, ProposedChange, edit_pod, remove_pods
 from kubedev.tools.why.remedies.evict_or_add_node import propose_adding_node, propose_removing_pods
 from kubedev.tools.why.remedies.rolling_update import propose_stopping_old_pod_first
-from kubedev.tools.why.remedies.safety import is_tied_to_node
+from kubedev.tools.why.remedies.safety import must_keep_running
 from kubedev.tools.why.requeue_events import ObjectEvent, would_requeue
 
 __all__ = ["Remedy", "find_remedies", "preemption_of"]
@@ -75,9 +75,9 @@ class Attempt:
 
     @property
     def preemption(self) -> Preemption | None:
-        """The preemption that would make room for the pod, unless a victim is a DaemonSet pod or a static pod."""
+        """The preemption that would make room for the pod, unless a victim has to keep running."""
         found = None if self.scheduled else preemption_of(self.decision)
-        return found if found and found.node_name and not any(map(is_tied_to_node, found.victims)) else None
+        return found if found and found.node_name and not any(map(must_keep_running, found.victims)) else None
 
     @property
     def node(self) -> str:
@@ -140,14 +140,14 @@ def find_remedies(
 
 def remedies_for_gated_pod(view: SchedulerView, pod: Pod) -> tuple[Remedy, ...]:
     """Return the remedies for a gated pod, each of which starts by removing its scheduling gates."""
-    description = f"Remove the pod's scheduling gates ({', '.join(pod.scheduling_gates)})"
+    description = f"Wait until the pod's scheduling gates ({', '.join(pod.scheduling_gates)}) are removed"
     apply = edit_pod(lambda pod: replace(pod, scheduling_gates=()))
     remove_gates = ProposedChange(
         cost=0,
         kind="gates",
         description=description,
         instructions=(
-            "The controller that added a gate normally removes it, so check what that controller is waiting for."
+            "Check what the controller that added a gate is waiting for. Removing the gate yourself would bypass it."
         ),
         apply=apply,
     )

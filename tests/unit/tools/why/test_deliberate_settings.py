@@ -1,0 +1,195 @@
+"""`why` doesn't undo what was done on purpose, and looks at a node's neighbors before it blames anything."""
+
+import json
+
+import pytest
+
+from tests.support import why_world as world
+from tests.unit.tools.why import test_device_plugins
+from tests.unit.tools.why.reports import fix, kinds, mentions
+from tests.unit.tools.why.test_device_plugins import RUNNING, asker, daemon_set, finding, node
+from tests.unit.tools.why.test_mixed_clusters import GPU, PRESENT, crashing, other_pod, plugin, verdicts
+
+why = test_device_plugins.why
+UPGRADE = "nvidia.com/gpu-driver-upgrade-state"
+
+
+def taint(key, value=""):
+    return {"key": key, "value": value, "effect": "NoSchedule"}
+
+
+def cordoned(name, labels=None, taints=()):
+    manifest = node(
+        name, {GPU: 1}, labels=labels, taints=[taint("node.kubernetes.io/unschedulable"), *taints]
+    )
+    manifest["spec"]["unschedulable"] = True
+    return manifest
+
+
+def running_on(system, manifest):
+    manifest["status"]["nodeInfo"] = {"osImage": system}
+    return manifest
+
+
+def suggested(report):
+    return {kind for moves in kinds(report["pods"][0]) for kind in moves}
+
+
+@pytest.mark.parametrize(
+    ("label", "is_busy"),
+    [
+        (f"{UPGRADE}=wait-for-jobs-required", True),
+        (f"{UPGRADE}=upgrade-failed", True),
+        ("operator.amd.com/gpu-driver-upgrade-state=Upgrade-Started", True),
+        ("cloud.google.com/active-node-maintenance=ONGOING", True),
+        ("nvidia.com/gpu.deploy.device-plugin=paused-for-mig-change", True),
+        ("example.com/lifecycle=draining", True),
+        (f"{UPGRADE}=upgrade-done", False),
+        ("example.com/reboot-needed=false", False),
+        ("example.com/auto-upgrade=true", False),
+        ("bottlerocket.aws/updater-interface-version=2.0.0", False),
+        ("upgrade.example.com/state=california", False),
+    ],
+)
+def test_a_node_in_maintenance_has_its_label_quoted_and_stays_cordoned(why, label, is_busy):
+    report = why(cordoned("n1", dict([label.split("=")])), asker(GPU))
+    assert mentions(report["pods"][0]["groups"][0]["details"], label) == is_busy
+    assert ("uncordon" in suggested(report)) != is_busy
+
+
+def test_each_cordoned_node_is_judged_by_itself(why):
+    upgrading = [cordoned(f"n{number}", taints=[taint("gpu-driver-upgrade")]) for number in range(6)]
+    (report,) = why(cordoned("spare"), *upgrading, asker(GPU))["pods"]
+    assert [one["node"] for one in report["remedies"] if one["moves"][0]["kind"] == "uncordon"] == ["spare"]
+    assert mentions(report["groups"][0]["details"], "n0", "gpu-driver-upgrade:NoSchedule")
+
+
+@pytest.mark.parametrize(
+    ("labels", "blocking"),
+    [
+        ({UPGRADE: "drain-required"}, taint("hold")),
+        ({}, taint("example.com/state", "draining")),
+        ({}, taint("maintenance", "true")),
+        ({}, taint("node-role.kubernetes.io/control-plane")),
+        ({}, taint("CriticalAddonsOnly", "true")),
+    ],
+)
+def test_a_taint_that_protects_a_node_is_neither_tolerated_nor_removed(why, labels, blocking):
+    report = why(node("n1", {GPU: 1}, labels=labels, taints=[blocking]), node("cpu"), asker(GPU))
+    assert not suggested(report) & {"toleration", "taint gone"}
+
+
+def test_the_only_node_may_run_workloads_next_to_the_control_plane(why):
+    only = node("n1", {GPU: 1}, taints=[taint("node-role.kubernetes.io/control-plane")])
+    assert "taint gone" in suggested(why(only, asker(GPU)))
+
+
+def test_a_taint_is_removed_from_the_node_that_is_not_being_upgraded(why):
+    busy = node("n1", {GPU: 1}, labels={UPGRADE: "drain-required"}, taints=[taint("team")])
+    report = why(busy, node("n2", {GPU: 1}, taints=[taint("team")]), asker(GPU))
+    assert fix(report["pods"][0], "taint gone")["node"] == "n2"
+
+
+@pytest.mark.parametrize(("namespace", "priority"), [("kube-system", 0), ("network", 2_000_000_000)])
+def test_a_system_pod_is_not_removed_to_make_room(why, namespace, priority):
+    holder = other_pod("dns", RUNNING, namespace, gpus=1)
+    holder["spec"]["priority"] = priority
+    assert suggested(why(node("n1", {GPU: 1}), holder, asker(GPU))) == {"node more"}
+
+
+@pytest.mark.parametrize(
+    ("wanted", "is_mounted", "is_suggested"),
+    [("dta-db-0", False, True), ("dta-db-0", True, False), ("data-db-1", False, False)],
+)
+def test_another_pods_volume_is_not_offered_for_a_missing_one(tmp_path, wanted, is_mounted, is_suggested):
+    def mounting(name):
+        return {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]}
+
+    bound = {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
+    stored = test_device_plugins.stored
+    objects = [
+        stored("PersistentVolumeClaim", "data-db-0", "default", metadata=bound, spec={"volumeName": "disk"}),
+        stored("PersistentVolume", "disk", spec={}),
+        world.pod("db-0", "n1", mounting("data-db-0") if is_mounted else {}),
+        world.pod("db-1", spec=mounting(wanted)),
+    ]
+    report = world.explain(world.dump(tmp_path, world.node("n1"), *objects))
+    assert (["claim name"] in kinds(report)) == is_suggested
+
+
+@pytest.mark.parametrize(("system", "is_blamed"), [("Bottlerocket OS 1.49.0", False), ("Ubuntu 24.04", True)])
+def test_a_missing_pod_is_not_blamed_if_a_similar_node_works_without_one(why, system, is_blamed):
+    working = running_on("Bottlerocket OS 1.50.0", node("n2", {GPU: 1}))
+    elsewhere = daemon_set("nvidia-device-plugin", "plugin", 0, nodeSelector=PRESENT)
+    holder = other_pod("web", RUNNING, on="n2", gpus=1)
+    report = why(running_on(system, node("n1", {GPU: 0})), working, elsewhere, holder, asker(GPU))
+    assert verdicts(report) == ({"device plugin down": False} if is_blamed else {"device plugin": True})
+    assert mentions(finding(report, "device plugin"), "n1", "n2") != is_blamed
+
+
+def test_the_plugin_that_only_a_taint_keeps_away_comes_before_one_that_is_switched_off(why):
+    off = daemon_set("nvidia-a", "plugin", 0, nodeSelector={"a": "on"}, tolerations=[{"operator": "Exists"}])
+    worker = node("n1", labels=PRESENT | {"a": "off"}, taints=[taint("team", "ml")])
+    lines = finding(why(worker, off, daemon_set("nvidia-b", "plugin", 0), asker(GPU)))
+    assert mentions(lines[:2], "ops/nvidia-b", "team=ml:NoSchedule")
+    assert mentions(lines[2:], "ops/nvidia-a", "a=off")
+
+
+def test_a_resource_that_only_another_scheduler_counts_is_not_missing(why):
+    memory = "example.com/gpu-memory"
+    user = other_pod("web", RUNNING)
+    user["spec"] |= {"schedulerName": "slicer", "containers": asker(memory)["spec"]["containers"]}
+    report = why(node("n1"), user, asker(memory))
+    assert verdicts(report) == {"other scheduler": True}
+    assert mentions(finding(report, "other scheduler"), "ops/web", "slicer")
+    assert "request removed" not in suggested(report)
+    (shortage,) = report["pods"][0]["groups"][0]["sums"]
+    assert shortage["free"] == -1
+    assert "-1" not in shortage["text"]
+
+
+def test_the_scheduler_of_the_pods_that_hold_the_devices_is_named(why):
+    holder = other_pod("web", RUNNING, gpus=1)
+    holder["spec"]["schedulerName"] = "volcano"
+    assert mentions(repr(why(node("n1", {GPU: 1}), holder, asker(GPU))), "n1", "volcano")
+
+
+@pytest.mark.parametrize(
+    ("labels", "is_guess"),
+    [({"karpenter.sh/registered": "true"}, False), ({UPGRADE: "drain-required"}, True)],
+)
+def test_a_nodes_label_excuses_its_plugin_only_during_maintenance(why, labels, is_guess):
+    report = why(node("n1", labels=PRESENT | labels), asker(GPU), plugin("nvidia-device-plugin", crashing()))
+    assert verdicts(report) == {"device plugin down": is_guess}
+
+
+def test_devices_that_have_moved_to_another_name_need_no_repair(why):
+    moved = node("n1", {GPU: 2, f"{GPU}.shared": 8}, {GPU: 0, f"{GPU}.shared": 8})
+    report = why(moved, asker(GPU), plugin("nvidia-device-plugin"))
+    assert mentions(finding(report, "device plugin"), "n1", f"{GPU}.shared")
+    assert suggested(report) == {"sibling resource"}
+
+
+def test_a_plugin_that_another_one_may_have_replaced_is_a_guess(why):
+    moved = node("n1", {GPU: 2, "example.com/vgpu": 8}, {GPU: 0, "example.com/vgpu": 8})
+    report = why(moved, asker(GPU), daemon_set("nvidia", "plugin", 0, nodeSelector=PRESENT))
+    assert verdicts(report)["device plugin down"]
+
+
+def test_a_rare_instance_type_is_listed_for_the_reader_to_judge(why):
+    types = [*(f"m{number // 2}.large" for number in range(40)), "g5.2xlarge"]
+    nodes = [node(f"n{n}", labels={"node.kubernetes.io/instance-type": name}) for n, name in enumerate(types)]
+    assert mentions(finding(why(*nodes, asker(GPU)), "no device node"), "g5.2xlarge", "n40")
+
+
+@pytest.mark.parametrize("lacks", ["memory", GPU])
+def test_the_gpu_node_comes_before_a_plugin_that_crashes_on_cpu_nodes(why, lacks):
+    trainer, gpus = asker(GPU), node("worker", {GPU: 1})
+    trainer["spec"]["containers"][0]["resources"]["requests"]["memory"] = (
+        "64Gi" if lacks == "memory" else "1Gi"
+    )
+    holder = other_pod("web", RUNNING, on="worker", gpus=int(lacks == GPU))
+    crash = plugin("nvidia-device-plugin", crashing(), "cpu-1")
+    report = why(node("cpu-1"), node("cpu-2"), gpus, holder, crash, trainer)
+    assert repr(report).index("worker") < repr(report).index("cpu-1")
+    assert ("CrashLoopBackOff" in json.dumps(report)) == (lacks == GPU)
