@@ -57,7 +57,7 @@ CAUSES = {
     "plugin-missing": Cause(
         "A GPU node offers none, and has no plugin pod",
         "The DaemonSet skips that node",
-        "Check its selector and tolerations.",
+        "Check selector, taints and page 2.",
         "02",
     ),
     "plugin-crashing": Cause(
