@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 from kubedev import Server
-from tests.support.admissions import GPU, NIC, STATIC_MEMORY, apply, container, pod, start
+from tests.support.admissions import DAEMON_SET, GPU, NIC, STATIC_MEMORY, apply, container, pod, start
 
 NODE, PAGES = "gpu-node-1", "hugepages-1Gi"
 POLICIES = ["none", *["best-effort", "restricted", "single-numa-node"] * 3]
@@ -23,18 +23,38 @@ class Case:
     settings: dict
     earlier: list
     pod: dict
+    unhealthy: tuple = ()
+    has_nic_plugin: bool = True
 
     @property
     def name(self):
         return self.pod["metadata"]["name"]
 
-    def run(self, deleted=None):
+    def start(self):
         cluster = start(self.server, **self.settings)
+        for device in self.unhealthy:
+            cluster.set_health(device, False)
+        if not self.has_nic_plugin:
+            cluster.kill_plugin(NIC)
+        return cluster
+
+    def run(self, deleted=None):
+        cluster = self.start()
         for each in self.earlier:
             apply(cluster, each)
         if deleted:
             cluster.kubectl(f"delete pod {deleted}")
         return apply(cluster, self.pod)
+
+    def is_daemon(self, name):
+        return any(
+            each["metadata"].get("ownerReferences")
+            for each in self.earlier
+            if each["metadata"]["name"] == name
+        )
+
+    def without_init_containers(self):
+        return replace(self, pod={**self.pod, "spec": {**self.pod["spec"], "initContainers": []}})
 
     def record(self, cluster):
         return cluster.state.kubelets[NODE].pods[cluster.pod(self.name).uid]
@@ -68,7 +88,11 @@ def random_cases(random):
         if random.random() < 0.1:
             apps[-1]["resources"]["requests"] = {"memory": "512Mi"}
         pods.append(pod(name, *apps, init=init, nodeName=NODE))
-    return [Case(server, settings, pods[:index], each) for index, each in enumerate(pods)]
+    if random.random() < 0.3:
+        pods[0]["metadata"]["ownerReferences"] = [DAEMON_SET]
+    gpus = [f"d{index}" for index in range(len(devices[GPU]))]
+    faults = tuple(random.choice([[]] * 6 + [gpus[:2], gpus])), random.random() < 0.85
+    return [Case(server, settings, pods[:index], each, *faults) for index, each in enumerate(pods)]
 
 
 def holdings(cluster, name, container_name):
@@ -117,30 +141,64 @@ def check_cause(case, cluster):
         return admission.admit and (not admitted or all(merge.decision.hint.preferred for merge in merges))
 
     alone = replace(case, earlier=[])
-    if found := re.search(r"If (\w+) were deleted", text):
-        assert goes_well(case.run(deleted=found[1])), text
-        yield "blocker"
+    assert not text.partition(". ")[2].startswith("An empty server"), text
+    if "memorymanager" in cluster.pod(case.name).message:
+        assert re.search("memory|hugepages", text.partition("An empty server")[0]), text
+    if found := re.search(r"If (\w+) were deleted|Without (\w+), the pod", text):
+        assert goes_well(case.run(deleted=found[1] or found[2])), text
+        assert case.is_daemon(found[1] or found[2]) == bool(found[2]), text
+        yield "daemon" if found[2] else "blocker"
     if "An empty server would" in text:
         assert not goes_well(alone.run()), text
         yield "hopeless"
     elif "On an empty server" in text or found:
         assert goes_well(alone.run()), text
+    there = alone if "on an empty server" in text else case
+    if found := re.search(r"Without its init container (\w+)", text):
+        assert [init["name"] for init in case.pod["spec"]["initContainers"]] == [found[1]]
+        assert goes_well(there.without_init_containers().run()), text
+        yield "init container"
+    elif not admitted and not case.earlier and case.pod["spec"]["initContainers"]:
+        is_named = re.search("setup|proxy", f"{text} {shown and shown[1]}")
+        assert is_named or not goes_well(case.without_init_containers().run()), text
+    if "If every device were healthy" in text:
+        assert case.unhealthy
+        if not there.earlier:  # With more GPUs, the earlier pods would be placed differently.
+            assert goes_well(replace(there, unhealthy=()).run()), text
+            yield "unhealthy"
+    if found := re.search(r"reports (\d+) GPUs? as unhealthy", text):
+        assert int(found[1]) == len(case.unhealthy)
+    if "device plugin" in text:
+        assert not case.has_nic_plugin, text
+        assert NIC in text
+        yield "no plugin"
+
+
+def resized(case, sizes):
+    changed = replace(case, pod=deepcopy(case.pod))
+    spec = changed.pod["spec"]
+    containers = {each["name"]: each["resources"] for each in (*spec["initContainers"], *spec["containers"])}
+    for amount, resource, name, old in sizes:
+        amounts = containers[name or "main"]
+        field = "requests" if resource in amounts.get("requests", {}) else "limits"
+        assert amounts[field][resource or "cpu"] == old
+        amounts[field][resource or "cpu"] = amount
+    return changed
 
 
 def check_fix(case, cluster):
     fix = cluster.alignment(case.name, fix=True).alt.partition("A fix that works")[2]
-    changed, deleted = replace(case, pod=deepcopy(case.pod)), None
-    spec = changed.pod["spec"]
-    containers = {each["name"]: each["resources"] for each in (*spec["initContainers"], *spec["containers"])}
+    changed, deleted = case, None
     if sizes := re.findall(r"(\d+\w*) (?:CPUs?|of (\S+))(?: in (\w+))? instead of (\w+)", fix):
-        for amount, resource, name, old in sizes:
-            amounts = containers[name or "main"]
-            field = "requests" if resource in amounts.get("requests", {}) else "limits"
-            assert amounts[field][resource or "cpu"] == old
-            amounts[field][resource or "cpu"] = amount
-            yield f"resize {resource or 'cpu'}"
+        changed = resized(case, sizes)
+        yield from (f"resize {resource or 'cpu'}" for _, resource, _, _ in sizes)
+        for spare in sizes if len(sizes) > 1 else ():
+            fewer = resized(case, [size for size in sizes if size != spare])
+            assert fewer.run().pod(case.name).phase != "Running", fix
+            yield "needed"
     elif found := re.search(r"Move (\w+) ", fix):
         deleted = found[1]
+        assert not case.is_daemon(deleted), fix
         yield "move"
     elif (found := re.search(r"topologyManager(Scope|Policy) to ([-a-z]+)", fix)) and not case.earlier:
         # A new cluster with this setting would place the earlier pods differently.
@@ -156,7 +214,7 @@ def check(seeds):
     seen = Counter()
     for seed in seeds:
         cases = random_cases(Random(seed))
-        cluster = start(cases[0].server, **cases[0].settings)
+        cluster = cases[0].start()
         for case in cases:
             admitted = apply(cluster, case.pod).pod(case.name).phase == "Running"
             seen.update(check_cause(case, cluster))
@@ -167,4 +225,5 @@ def check(seeds):
 @pytest.mark.slow
 def test_every_kind_of_sentence_is_true():
     kinds = {"everything", "CPUs", "split", "blocker", "hopeless", "move", "setting"}
+    kinds |= {"daemon", "init container", "unhealthy", "no plugin", "needed"}
     assert check(range(30)).keys() >= kinds | {f"resize {resource}" for resource in ("cpu", "memory", PAGES)}

@@ -8,6 +8,7 @@ GPU, NIC = "nvidia.com/gpu", "example.com/nic"
 DGX_SLOTS = [3, 3, 1, 1, 7, 7, 5, 5]
 DGX = Server(cpus=256, sockets=2, numa=8, memory="1Ti", devices={NIC: DGX_SLOTS, GPU: DGX_SLOTS})
 TWO_SOCKETS = Server(cpus=64, sockets=2, memory="512Gi", devices={GPU: 8, NIC: [1]})
+DAEMON_SET = {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "agent", "uid": "1", "controller": True}
 STATIC_MEMORY = {
     "memoryManagerPolicy": "Static",
     "reservedMemory": [{"numaNode": 0, "limits": {"memory": "100Mi"}}],

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from kubedev.api.messages import Answer, Call, run_to_completion
 from kubedev.api.names import CPU, PODS
-from kubedev.api.objects import Pod
+from kubedev.api.objects import OwnerReference, Pod
 from kubedev.api.quantity import Quantity
 from kubedev.cluster._nvidia.plugin import Responder
 from kubedev.core import plugin
@@ -16,7 +16,8 @@ from kubedev.kubelet.kubelet_state import KubeletState
 from kubedev.kubelet.pod_status import with_pod
 from kubedev.kubelet.pods import PodRecord
 from kubedev.views.diagrams._admission import AdmissionRecord, Turn, without_stale_state
-from kubedev.views.diagrams.numa._reasons import explain
+from kubedev.views.diagrams.numa._findings import join_words
+from kubedev.views.diagrams.numa._reasons import explain, missing_plugin
 
 # With more than eight NUMA nodes, an admission can take a second, so only a few pods are tried.
 _MANY_NUMA_NODES, _FEW_PODS = 8, 4
@@ -39,8 +40,10 @@ def replay(
 
 
 def plugin_failed(record: AdmissionRecord) -> bool:
-    """Return whether a plugin caused the rejection. Its stand-in would succeed, so a replay would prove nothing."""
-    return any(one.error and one.steps[-1].rule != "available" for one in record.device_decisions)
+    """Return whether a call to a plugin failed. Its stand-in would succeed, so a replay would prove nothing."""
+    return any(
+        one.error and (one.devices or one.steps[-1].rule == "preferred") for one in record.device_decisions
+    )
 
 
 def explain_with_cause(turn: Turn) -> str:
@@ -54,25 +57,46 @@ def explain_with_cause(turn: Turn) -> str:
             outcome += " on an empty server"
             verdict = f"An empty server would {'be no better' if turn.succeeded else 'reject it too'}"
             there = explain(Turn(empty, turn.container) if empty.admission.admit else empty.turn())
-            reason = f"{reason} {verdict}." if there == reason else f"{verdict}, for this reason: {there}"
+            reason += f" {verdict}." if there == reason else f" {verdict}, for this reason: {there}"
     elif blocker := find_blocker(turn):
-        return f"{reason} If `{blocker}` were deleted, the pod would {outcome}."
-    for condition, kubelet in _without_obstacles((empty or record).kubelet):
-        if _goes_well(turn, replay(record, kubelet=kubelet)):
+        name = name_of_neighbor(record, blocker)
+        if owner := node_bound_owner(blocker):
+            return (
+                f"{reason} Without `{name}`, the pod would {outcome}. However, `{name}` belongs to the "
+                f"{owner.kind} `{owner.name}`, so it comes back to this node if you delete it."
+            )
+        return f"{reason} If `{name}` were deleted, the pod would {outcome}."
+    kubelet = (empty or record).kubelet
+    for condition, pod in () if "init container" in reason else _without_init_containers(turn):
+        if _goes_well(turn, replay(record, pod=pod, kubelet=kubelet)):
+            return f"{reason} {condition}, the pod would {outcome}."
+    for condition, changed in _without_obstacles(kubelet):
+        if _goes_well(turn, replay(record, kubelet=changed)):
             return f"{reason} {condition}, the pod would {outcome}."
     return reason if empty else f"{reason} On an empty server, the pod would {outcome}."
 
 
-def find_blocker(turn: Turn) -> str:
-    """Return the name of a pod that is all that is in the way, or "" if there is none. Small pods are tried first."""
+def find_blocker(turn: Turn) -> Pod | None:
+    """Return a pod that is all that is in the way, if there is one. Small pods that can move are tried first."""
     record = turn.record
     if not _lacked_room(turn) or _failure_on_empty_server(turn):
-        return ""
+        return None
     pods = sorted(_neighbors(record), key=lambda pod: sum(guaranteed_cpus(pod, c) for c in pod.containers))
-    for pod in pods if len(turn.before.nodes) <= _MANY_NUMA_NODES else pods[-_FEW_PODS:]:
+    pods = pods if len(turn.before.nodes) <= _MANY_NUMA_NODES else pods[-_FEW_PODS:]
+    for pod in sorted(pods, key=lambda pod: node_bound_owner(pod) is not None):
         if _goes_well(turn, replay(record, kubelet=_without_pods(record.kubelet, [pod]))):
-            return pod.name if pod.namespace == record.pod.namespace else f"{pod.namespace}/{pod.name}"
-    return ""
+            return pod
+    return None
+
+
+def node_bound_owner(pod: Pod) -> OwnerReference | None:
+    """Return the owner that keeps a pod on its node, which is a DaemonSet or, for a static pod, the Node itself."""
+    return next((owner for owner in pod.owner_references if owner.kind in ("DaemonSet", "Node")), None)
+
+
+def name_of_neighbor(record: AdmissionRecord, pod: Pod) -> str:
+    """Return another pod's name, with its namespace if that isn't the same."""
+    return pod.name if pod.namespace == record.pod.namespace else f"{pod.namespace}/{pod.name}"
 
 
 def _lacked_room(turn: Turn) -> bool:
@@ -80,6 +104,8 @@ def _lacked_room(turn: Turn) -> bool:
     admission = turn.record.admission
     if turn.succeeded:
         return admission.admit and turn.merge is not None and not turn.merge.decision.hint.preferred
+    if missing_plugin(turn):
+        return False
     too_large = any(short.resource_name != PODS for short in admission.insufficient)
     return too_large or (admission.topology.refusal is not None and not plugin_failed(turn.record))
 
@@ -110,6 +136,19 @@ def _without_pods(kubelet: KubeletState, pods: Collection[Pod]) -> KubeletState:
     return without_stale_state(
         replace(kubelet, pods=kept, devices=replace(kubelet.devices, sources_ready=True))
     )
+
+
+def _without_init_containers(turn: Turn) -> Iterator[tuple[str, Pod]]:
+    """Yield the pod without one of its other init containers, and then without all, along with a clause for that."""
+    pod = turn.record.pod
+    names = tuple(init.name for init in pod.init_containers if init.name != turn.container)
+    for gone in dict.fromkeys([*((name,) for name in names[:_FEW_PODS]), names]) if names else ():
+        listed = join_words([f"`{name}`" for name in gone])
+        kept = tuple(init for init in pod.init_containers if init.name not in gone)
+        yield (
+            f"Without its init container{'s' * (len(gone) > 1)} {listed}",
+            replace(pod, init_containers=kept),
+        )
 
 
 def _without_obstacles(kubelet: KubeletState) -> Iterator[tuple[str, KubeletState]]:

@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
-from kubedev.api.names import CPU
+from kubedev.api.names import CPU, is_extended_resource_name
 from kubedev.kubelet.cpu.cpu_manager import guaranteed_cpus
 from kubedev.kubelet.topology.topology import BEST_EFFORT, NONE, RESTRICTED, SINGLE_NUMA_NODE
-from kubedev.lab.run._causes import find_blocker, plugin_failed, replay
+from kubedev.lab.run._causes import find_blocker, name_of_neighbor, node_bound_owner, plugin_failed, replay
 from kubedev.lab.run._resizing import cpu_step, find_size, with_amount
 from kubedev.views.diagrams._admission import AdmissionRecord, Turn
 from kubedev.views.diagrams.numa._findings import list_placement
@@ -20,20 +20,24 @@ _GIVEN_UP = {
 
 
 def suggest_fix(record: AdmissionRecord) -> str:
-    """Return a sentence that names the first change that gets the pod admitted, or says that there is none."""
+    """Return a sentence that names the first change that gets the pod admitted, or says that none was found."""
     if plugin_failed(record):
-        return "**No fix found.** The problem is in the device plugin, and not in the pod or the policy."
+        return (
+            "**No fix was tried,** because a call to the device plugin failed. The plugin's log may say why."
+        )
     if change := next(filter(None, _working_changes(record)), ""):
         return f"**A fix that works in the simulator:** {change}"
     return (
-        "**No fix found.** Other amounts of CPUs and memory, another scope and a looser policy didn't help."
+        "**No fix found.** kubedev only tries a few changes to the pod and the kubelet's settings, one at a time. "
+        "It doesn't try fewer devices, or repair a device or its plugin."
     )
 
 
 def _working_changes(record: AdmissionRecord) -> Iterator[str]:
     """Yield the changes that work, starting with those that keep both the pod's size and its alignment."""
     pod, kubelet, manager, turn = record.pod, record.kubelet, record.kubelet.topology, record.turn()
-    for resource in (hints.resource for hints in turn.hints if not hints.request):
+    zeros = {name for spec in record.containers.values() for name, n in spec.limits.items() if not n.value()}
+    for resource in filter(is_extended_resource_name, sorted(zeros)):
         changed = pod
         for container in record.containers.values():
             if resource in container.limits and not container.limits[resource].value():
@@ -54,13 +58,12 @@ def _working_changes(record: AdmissionRecord) -> Iterator[str]:
         if replay(record, pod=changed).admission.admit:
             yield f"Round each container's CPUs up to a multiple of {step}."
     yield find_size(record, drastic=False)
-    if blocker := find_blocker(turn):
-        yield f"Move `{blocker}` to another node, and create this pod again."
+    if (blocker := find_blocker(turn)) and not node_bound_owner(blocker):
+        yield f"Move `{name_of_neighbor(record, blocker)}` to another node, and create this pod again."
     for policy in _POLICIES[_POLICIES.index(manager.policy) + 1 :]:
         looser = replace(manager, policy=policy, scope=NONE if policy == NONE else manager.scope)
         if (replayed := replay(record, kubelet=replace(kubelet, topology=looser))).admission.admit:
             who = f"`{turn.container}`" if turn.container and len(record.containers) > 1 else "This one"
             result = f"{who} gets {list_placement(Turn(replayed, turn.container))}."
             yield f"Set the kubelet's `topologyManagerPolicy` to `{policy}`. {_GIVEN_UP[policy]} {result}"
-    if size := find_size(record, drastic=True):
-        yield f"{size} That is a large cut, but none of the gentler changes helped."
+    yield find_size(record, drastic=True)

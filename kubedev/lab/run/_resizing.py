@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from itertools import accumulate
 from math import log
+from typing import NamedTuple
 
 from kubedev.api.names import CPU, MEMORY
 from kubedev.api.objects import Container, Pod
@@ -26,28 +27,50 @@ _Size = Mapping[str, int]
 """A number of exclusive CPUs, and the bytes of each type of memory."""
 
 
+class _Change(NamedTuple):
+    container: str
+    resource: str
+    old: Quantity
+    new: Quantity
+
+
 def find_size(record: AdmissionRecord, *, drastic: bool) -> str:
     """Return a sentence with amounts that work, or "". Only a `drastic` change may cut one by more than half."""
-    pod = _find_admitted_pod(record, drastic)
+    pod = _find_admitted_pod(Turn(record, record.failed_container), drastic)
+    if pod is None and record.failed_container and record.kubelet.topology.scope == "pod":
+        pod = _find_admitted_pod(Turn(record, None), drastic)
     if pod is None:
         return ""
-    changes = []
-    for old, new in zip(record.containers.values(), (*pod.init_containers, *pod.containers), strict=True):
-        where = f" in `{old.name}`" if len(record.containers) > 1 else ""
-        for resource, amount in sorted(new.requests.items()):
-            if amount != old.requests[resource]:
-                text = (
-                    record.turn().amount(amount.value(), CPU)
-                    if resource == CPU
-                    else f"{amount} of {resource}"
-                )
-                changes.append(f"{text}{where} instead of {old.requests[resource]}")
-    return f"Ask for {', and '.join(changes)}."
+    changes = [
+        _Change(new.name, resource, record.containers[new.name].requests[resource], amount)
+        for new in (*pod.init_containers, *pod.containers)
+        for resource, amount in sorted(new.requests.items())
+        if amount != record.containers[new.name].requests[resource]
+    ]
+    phrases, warning = [], ""
+    for name, resource, old, new in _needed_changes(record, changes):
+        text = record.turn().amount(new.value(), CPU) if resource == CPU else f"{new} of {resource}"
+        where = f" in `{name}`" if len(record.containers) > 1 else ""
+        phrases.append(f"{text}{where} instead of {old}")
+        if drastic and 2 * new.value() < old.value():
+            warning = " That is a large cut, but kubedev found no gentler change."
+    return f"Ask for {', and '.join(phrases)}.{warning}"
 
 
-def _find_admitted_pod(record: AdmissionRecord, drastic: bool) -> Pod | None:
+def _needed_changes(record: AdmissionRecord, changes: list[_Change]) -> list[_Change]:
+    """Drop each change without which the pod is still admitted."""
+    for spare in changes if len(changes) > 1 else ():
+        pod, others = record.pod, [change for change in changes if change != spare]
+        for change in others:
+            pod = with_amount(pod, change.container, change.resource, change.new.value())
+        if replay(record, pod=pod).admission.admit:
+            return _needed_changes(record, others)
+    return changes
+
+
+def _find_admitted_pod(turn: Turn, drastic: bool) -> Pod | None:
     """Resize what failed. If the pod then gets further before it is rejected, go on with what fails there."""
-    turn = Turn(record, record.failed_container)
+    record = turn.record
     request, further = _request(turn), None
 
     def is_drastic(size: _Size) -> bool:
@@ -63,7 +86,7 @@ def _find_admitted_pod(record: AdmissionRecord, drastic: bool) -> Pod | None:
             return replayed.pod
         if further is None and _progress(replayed) > _progress(record):
             further = replayed
-    return _find_admitted_pod(further, drastic) if further else None
+    return _find_admitted_pod(Turn(further, further.failed_container), drastic) if further else None
 
 
 def _progress(record: AdmissionRecord) -> int:
@@ -124,6 +147,8 @@ def _sizes(turn: Turn, request: _Size) -> Iterator[_Size]:
                 ranges.append(
                     {r: (lower[r], sum(free[r].get(n, 0) for n in nodes_of(mask))) for r in aligned}
                 )
+                if CPU in free and kubelet.topology.policy not in (RESTRICTED, SINGLE_NUMA_NODE):
+                    ranges[-1][CPU] = 1, sum(free[CPU].values())  # They may come from outside the mask.
     for limits in ranges:
         size = {r: _closest(record, r, request[r], least, most) for r, (least, most) in limits.items()}
         changed = {resource: amount for resource, amount in size.items() if amount != request[resource]}

@@ -7,6 +7,7 @@ import pytest
 from kubedev import Cluster, Server
 from kubedev.api.messages import Device
 from tests.support.admissions import (
+    DAEMON_SET,
     DGX,
     GPU,
     NIC,
@@ -248,6 +249,67 @@ def test_a_failing_plugin_gets_no_false_fix():
     cluster.serve_plugin(Broken())
     check(run(cluster, cpu=2, gpu=1), "UnexpectedAdmissionError", "Allocate", fix="No fix")
     assert len(calls) == 1
+
+
+def test_the_cause_of_this_rejection_comes_before_that_on_an_empty_server():
+    cluster = run(start(Server(), "restricted", **STATIC_MEMORY), "web")
+    check(
+        run(cluster, cpu=2, memory="40Gi"),
+        "UnexpectedAdmissionError",
+        "Memory Manager.*empty.*2 CPUs",
+        fix="32Gi",
+    )
+
+
+@pytest.mark.parametrize("names", [["fetch"], ["fetch", "unpack"]])
+def test_init_containers_are_named_if_their_memory_is_in_the_way(names):
+    cluster = start(Server(), "restricted", **STATIC_MEMORY)
+    run(cluster, cpu=12, memory="40Gi", init=[container(name, cpu="100m") for name in names])
+    check(cluster, "UnexpectedAdmissionError", *names, fix="Scope to pod")
+
+
+@pytest.mark.parametrize(
+    "owner", [DAEMON_SET, DAEMON_SET | {"apiVersion": "v1", "kind": "Node", "name": NODE}]
+)
+def test_a_pod_that_belongs_to_its_node_isnt_moved(owner):
+    agent = pod("agent", container(cpu=6), nodeName=NODE)
+    agent["metadata"]["ownerReferences"] = [owner]
+    cluster = run(apply(start(Server(devices={GPU: [0]}), "single-numa-node"), agent), cpu=6, gpu=1)
+    check(cluster, "TopologyAffinityError", "agent", owner["kind"], fix="best-effort")
+
+
+@pytest.mark.parametrize("policy", ["none", "best-effort"])
+def test_cpus_arent_cut_if_only_memory_is_in_the_way(policy):
+    cluster = run(start(Server(cpus=32, numa=4, memory="128Gi"), policy, **STATIC_MEMORY), "web")
+    cluster = run(run(cluster, "cache", cpu="100m", memory="32Gi"), cpu=24, memory="70Gi")
+    check(cluster, "UnexpectedAdmissionError", "70 GiB", fix=r"Ask for 64Gi of memory instead of 70Gi\.$")
+
+
+def test_the_pod_scope_shrinks_the_app_when_the_init_container_fails():
+    cluster = start(Server(), "restricted", "pod", **STATIC_MEMORY)
+    run(run(cluster, "web", memory="18Gi"), "cache", memory="18Gi")
+    run(cluster, cpu=10, memory="24Gi", init=[container("setup")])
+    check(cluster, "UnexpectedAdmissionError", fix="7 CPUs in main.*14Gi of memory in main")
+
+
+@pytest.mark.parametrize("policy", ["none", "restricted"])
+def test_failed_gpus_are_blamed_instead_of_their_plugin(policy):
+    cluster = start(Server(devices={GPU: 1}), policy)
+    cluster.set_health("d0", False)
+    text = run(cluster, gpu=1, node=NODE).alignment("trainer", fix=True).description
+    assert "If every device were healthy" in text
+    assert "device plugin" not in text
+
+
+@pytest.mark.parametrize("policy", ["none", "restricted"])
+@pytest.mark.parametrize("seconds", [10, 400])
+def test_an_absent_plugin_is_named_before_and_after_its_grace_period(policy, seconds):
+    cluster = start(Server(devices={GPU: 2}), policy)
+    cluster.kill_plugin(GPU)
+    cluster.advance(seconds)
+    diagram = run(cluster, gpu=1, node=NODE).alignment("trainer")
+    assert f"plugin for {GPU}" in diagram.description
+    assert not re.search("healthy|Topology Manager", diagram.description + diagram.caption)
 
 
 def test_a_node_under_pressure_turns_a_pod_away():

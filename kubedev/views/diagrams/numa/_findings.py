@@ -67,7 +67,7 @@ def write_title(turn: Turn) -> str:
         return f"{subject} has its {join_words(things)} on {where}, but no exclusive CPUs"
     if len(used) == 1:
         all_exclusive = all(d.cpus for d in turn.decisions if isinstance(d, CPUDecision))
-        if turn.pinned_memory_nodes and all_exclusive and not _left_out(turn):
+        if turn.pinned_memory_nodes and all_exclusive and not any(_left_out(turn)):
             return f"{subject} has everything on {where}"
         things = ["CPUs" if all_exclusive else "exclusive CPUs", *["devices"] * (len(counts) > 1)]
         too_large = ", but its memory doesn't fit there" * bool(_memory_overflow(turn))
@@ -101,8 +101,7 @@ def _caption_sentences(turn: Turn) -> Iterator[str]:
         yield f"The pod's containers are on different NUMA nodes, with {listed}."
     if turn.succeeded:
         yield from _not_pinned(turn)
-    if unaligned := _left_out(turn):
-        yield f"The diagram leaves out {join_words(unaligned)}, which the Topology Manager doesn't align."
+    yield from _left_out(turn)
     merges = (alignment.decision.merge for alignment in record.admission.topology.alignments)
     count = sum(merge.permutations for merge in merges if merge)
     if (minutes := count // _COMBINATIONS_PER_MINUTE) >= 1:
@@ -120,10 +119,13 @@ def _containers_by_nodes(record: AdmissionRecord) -> dict[tuple[int, ...], list[
     return groups
 
 
-def _left_out(turn: Turn) -> list[str]:
+def _left_out(turn: Turn) -> Iterator[str]:
+    """Yield a sentence for each kind of device that the pod asks for, but that the diagram doesn't show."""
     skipped = [name for d in turn.decisions if isinstance(d, AllocationDecision) for name in d.skipped]
-    unaligned = [f"`{name}`" for name in dict.fromkeys(skipped) if is_extended_resource_name(name)]
-    return unaligned + ["the pod's ResourceClaims"] * bool(turn.record.pod.resource_claims)
+    if names := [f"`{name}`" for name in dict.fromkeys(skipped) if is_extended_resource_name(name)]:
+        yield f"The diagram leaves out {join_words(names)}, which no device plugin offered at that moment."
+    if turn.record.pod.resource_claims:
+        yield "The diagram leaves out the pod's ResourceClaims, which the Topology Manager doesn't align."
 
 
 def _not_pinned(turn: Turn) -> Iterator[str]:

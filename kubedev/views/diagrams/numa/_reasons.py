@@ -3,7 +3,7 @@
 from dataclasses import replace
 from itertools import combinations
 
-from kubedev.api.names import CPU, PODS
+from kubedev.api.names import CPU, PODS, is_extended_resource_name
 from kubedev.core.device_manager import AllocationDecision
 from kubedev.core.fits import InsufficientResource
 from kubedev.kubelet.cpu import cpu_hints
@@ -27,6 +27,8 @@ def explain(turn: Turn) -> str:
     record, merge = turn.record, turn.merge
     if turn.succeeded:
         return _explain_acceptance(turn)
+    if resource := missing_plugin(turn):
+        return f"The pod needs a device plugin for `{resource}`, but none is connected to the kubelet."
     if merge and not merge.decision.admit:
         return _explain_affinity_error(turn)
     if record.failed_container:
@@ -44,6 +46,20 @@ def explain(turn: Turn) -> str:
     if record.admission.insufficient:
         return _explain_full_node(turn, record.admission.insufficient[0])
     return "The kubelet repeats the scheduler's checks, and the pod fails one of them on this node."
+
+
+def missing_plugin(turn: Turn) -> str:
+    """Return the resource over which a pod was rejected if no plugin for it was connected, or else ""."""
+    record = turn.record
+    lacking = [short.resource_name for short in record.admission.insufficient if not short.capacity]
+    lacking += [decision.request.resource for decision in record.device_decisions if decision.error]
+    if turn.merge and not turn.merge.decision.admit:
+        lacking += [hints.resource for hints in turn.hints if hints.hints is not None and not hints.hints]
+    for resource in filter(is_extended_resource_name, lacking):
+        endpoint = record.kubelet.devices.endpoint(resource)
+        if endpoint is None or endpoint.stopped:
+            return resource
+    return ""
 
 
 def preferred_masks(hints: ResourceHints) -> set[int]:
@@ -185,6 +201,8 @@ def _explain_shortage(turn: Turn, resource: str, request: int) -> str:
         )
     left = f"only {turn.amount(count, resource)}" if count else "none"
     held = _held_by_siblings(turn, resource)
+    if unhealthy := turn.record.kubelet.devices.unhealthy_devices.get(resource):
+        held += f" The plugin reports {turn.amount(len(unhealthy), resource)} as unhealthy."
     return f"{_asks_for(turn, request, resource)}, but the whole server has {left} free.{held}"
 
 
@@ -215,7 +233,7 @@ def _explain_fragmentation(turn: Turn, hints: ResourceHints, size: int) -> str:
     if is_memory(resource):
         requested = {one.resource: one.request for one in turn.hints if is_memory(one.resource)}
         if _groups_are_in_the_way(turn, requested):
-            return _GROUPS
+            return _GROUPS + _pinned_by_siblings(turn)
         short = [r for r, n in requested.items() if sum(sorted(turn.supply(r).values())[-size:]) < n]
         if not short:
             return "Each type of memory fits somewhere, but they have to come from the same NUMA nodes."
@@ -266,6 +284,13 @@ def _groups_are_in_the_way(turn: Turn, requested: dict[str, int]) -> bool:
     return (bool(without) and not now) or any(h.preferred for h in without) > any(h.preferred for h in now)
 
 
+def _pinned_by_siblings(turn: Turn) -> str:
+    """Return a sentence, after a space, if the pod's own earlier containers have pinned memory."""
+    own = turn.memory.assignments.get(turn.record.pod.uid, {}).values()
+    nodes = {node for blocks in own for block in blocks for node in block.numa_affinity}
+    return f" The pod's earlier containers have memory on {nodes_text(nodes)}." if nodes else ""
+
+
 def _explain_memory_error(turn: Turn, decision: MemoryDecision) -> str:
     for resource, request in decision.requested.items():
         if sum(turn.supply(resource).values()) < request:
@@ -276,10 +301,10 @@ def _explain_memory_error(turn: Turn, decision: MemoryDecision) -> str:
             return (
                 f"{_asks_for(turn, request, resource)}, but no NUMA node has more than {turn.amount(most, resource)} "
                 "free, and the Memory Manager can't combine NUMA nodes in a new way while they hold other "
-                "containers' memory."
+                f"containers' memory.{_pinned_by_siblings(turn)}"
             )
     if "violates" in (decision.error or "") or _groups_are_in_the_way(turn, dict(decision.requested)):
-        return _GROUPS
+        return _GROUPS + _pinned_by_siblings(turn)
     return "The server has enough memory in total, but not on NUMA nodes that the Memory Manager may combine."
 
 
