@@ -18,6 +18,7 @@ from kubedev._errors import KubedevError
 from kubedev.api.field_reader import FieldError, Fields
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Node, Pod
+from kubedev.api.parsing._invisible import invisible_character_hint
 from kubedev.api.parsing.custom_workloads import is_custom_workload, is_suspended, unmodeled_placement
 from kubedev.api.parsing.decode_object import (
     DRA_IS_OFF,
@@ -48,6 +49,7 @@ CONFIGURATIONS = {
 }
 """The kinds that are configuration files rather than API objects, and the component that reads each."""
 HELM_TEMPLATE = re.compile(r"\{\{.{0,200}?\}\}")
+_SYNTAX_HINT = ". Check whether the file is cut off or indented with tabs."
 
 
 class ManifestError(KubedevError, ValueError):
@@ -206,6 +208,21 @@ class Loader:
 
     def add(self, text: str, source: str) -> None:
         """Load one file. Raises ManifestError."""
+
+        def read_again(changed: str) -> None:
+            Loader(Remarks(), self._readers, self._gates, self._what_if, self._namespace)._add(
+                changed, source
+            )
+
+        try:
+            self._add(text, source)
+        except ManifestError as error:
+            if hint := invisible_character_hint(text, read_again):
+                problem = f"{error.problem.removesuffix(_SYNTAX_HINT)}\n  {hint}"
+                raise ManifestError(source, error.document, problem) from None
+            raise
+
+    def _add(self, text: str, source: str) -> None:
         try:
             check_size(len(text), MAX_MANIFEST_BYTES)
             for document in read_documents(text, source, self._remarks):
@@ -222,7 +239,7 @@ class Loader:
         except YAMLError as error:
             hint = _template_hint(text)
             if error.is_syntax_error and not hint:
-                hint = ". Check whether the file is cut off or indented with tabs."
+                hint = _SYNTAX_HINT
             raise ManifestError(source, 0, f"error converting YAML to JSON: yaml: {error}{hint}") from None
         except RecursionError:
             raise ManifestError(source, 0, "the YAML is nested too deeply to be a manifest") from None

@@ -11,6 +11,7 @@ from pathlib import Path
 from kubedev.api._samples import sample_manifests
 from kubedev.api.manifests import CONFIGURATIONS
 from kubedev.api.matching.label_selector import Requirement, Selector, SelectorError, new_requirement
+from kubedev.api.parsing._invisible import invisible_character_hint
 from kubedev.api.parsing.encodings import decode_text, to_utf8
 from kubedev.api.parsing.kinds import flatten, known_type, name_of
 from kubedev.api.parsing.limits import MAX_MANIFEST_BYTES
@@ -218,11 +219,11 @@ def read_files(arguments: Arguments, stdin: str) -> list[ManifestFile]:
         for source, raw in [("STDIN", stdin)] if name == "-" else read_path(name):
             text, duplicates = re.sub(r"\r\r\n|\r\n?", "\n", raw), list[YAMLError]()
             try:
-                objects = tuple(_read_objects(text, duplicates))
+                objects = tuple(read_objects(text, duplicates))
             except YAMLError as error:
                 raise KubectlError(
                     f"error: error parsing {source}: error converting YAML to JSON: yaml: {error}",
-                    offending_lines(text, error),
+                    _invisible_hint(text) or offending_lines(text, error),
                     "If a new object starts here, put a line with --- before it."
                     if _starts_another_object(error)
                     else "",
@@ -233,7 +234,9 @@ def read_files(arguments: Arguments, stdin: str) -> list[ManifestFile]:
             except RecursionError:
                 raise KubectlError(f"error: error parsing {source}: the YAML is nested too deeply") from None
             except ValueError as error:
-                raise KubectlError(f'error: error validating "{source}": {error}') from None
+                raise KubectlError(
+                    f'error: error validating "{source}": {error}', _invisible_hint(text)
+                ) from None
             warnings = [*duplicate_key_warnings(source, duplicates)]
             if "\r---" in raw and len(objects) > 1:
                 warnings.append(CARRIAGE_RETURNS.format(source))
@@ -241,7 +244,7 @@ def read_files(arguments: Arguments, stdin: str) -> list[ManifestFile]:
     return files
 
 
-def _read_objects(text: str, duplicates: list[YAMLError]) -> Iterator[Json]:
+def read_objects(text: str, duplicates: list[YAMLError]) -> Iterator[Json]:
     """Yield a file's objects. A repeated key is added to `duplicates`, or raised if it would hide a bigger mistake."""
     found: list[YAMLError] = []
     for document in documents(text, duplicate_keys=found):
@@ -253,6 +256,10 @@ def _read_objects(text: str, duplicates: list[YAMLError]) -> Iterator[Json]:
             yield dict(obj)
         duplicates += found
         found.clear()
+
+
+def _invisible_hint(text: str) -> str:
+    return invisible_character_hint(text, lambda changed: list(read_objects(changed, [])))
 
 
 def _starts_another_object(error: YAMLError) -> bool:

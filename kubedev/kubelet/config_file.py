@@ -17,6 +17,7 @@ from kubedev.api.field_reader import FieldError, Fields, expected
 from kubedev.api.gocompat.numbers import NumberError, format_duration, parse_duration
 from kubedev.api.gocompat.text import quote
 from kubedev.api.names import MEMORY, is_huge_page_resource_name
+from kubedev.api.parsing._invisible import invisible_character_hint
 from kubedev.api.parsing.yaml_reader import YAMLError, documents
 from kubedev.api.versions import MERGE_EVICTION_DEFAULTS, find_version
 from kubedev.kubelet.config import OPT_IN_GATES, KubeletConfig, StringPairs
@@ -69,6 +70,15 @@ def load_kubelet_configuration(
     kubedev's own switches (see `api/switches.py`). Like the real kubelet, this function uses only the first YAML
     document.
     """
+    try:
+        return _read_text(text, source, machine)
+    except KubeletConfigurationError as error:
+        if hint := invisible_character_hint(text, lambda changed: _read_text(changed, source, machine)):
+            raise KubeletConfigurationError(f"{error}\n  {hint}") from None
+        raise
+
+
+def _read_text(text: str, source: str, machine: KubeletConfig | None) -> KubeletConfiguration:
     try:
         document = next(iter(documents(text)), None)
         if document is None:
@@ -298,6 +308,10 @@ def _notes(settings: Fields, config: KubeletConfig) -> Iterator[str]:
         if name not in known:
             suggestions = get_close_matches(str(name), known, 1)
             advice = f" Did you mean {suggestions[0]}?" if suggestions else ""
+            if not str(name).isprintable():
+                advice = (
+                    " Its name has an invisible character, such as a no-break space, so type that line again."
+                )
             yield f"unknown field {quote(str(name))} is ignored, as it would be by a real kubelet.{advice}"
 
 

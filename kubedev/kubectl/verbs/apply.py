@@ -7,13 +7,14 @@ first, so that a mistake leaves the cluster unchanged.
 import itertools
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from kubedev.api.defaults import AdmissionError
 from kubedev.api.gocompat.text import fnv_32a
 from kubedev.api.manifests import ManifestError
 from kubedev.api.objects import Pod
+from kubedev.api.parsing._invisible import invisible_character_hint
 from kubedev.api.parsing.custom_workloads import is_custom_workload
 from kubedev.api.parsing.kinds import (
     name_of,
@@ -35,7 +36,7 @@ from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError, invalid_object
 from kubedev.kubectl.objects.values import Json, dig, to_json_value
 from kubedev.kubectl.resources import BY_KIND
-from kubedev.kubectl.selection import ManifestFile, read_files
+from kubedev.kubectl.selection import ManifestFile, read_files, read_objects
 from kubedev.kubectl.verbs import _last_applied as merging
 from kubedev.kubectl.verbs._decode import ManifestEntry, decode, rejection
 from kubedev.kubectl.verbs._nulls import read_nulls
@@ -87,13 +88,14 @@ def _apply(client: Client, arguments: Arguments, stdin: str, verb: str) -> str:
         raise KubectlError(
             f"error: no objects passed to {verb}", hint if "-" in arguments.flags["filename"] else ""
         )
+    texts = [file.text for file in files]
     if verb == "create":
         files = list(_with_generated_names(files, client))
     try:
         items = [
-            decode(client, arguments, file.source, document, drop_nulls=verb == "apply")
-            for file in files
-            for document in file.objects
+            item
+            for file, text in zip(files, texts, strict=True)
+            for item in _decode_file(client, arguments, file, text, verb)
         ]
         if verb == "create":
             _check_new(client, items)
@@ -120,6 +122,26 @@ def _apply(client: Client, arguments: Arguments, stdin: str, verb: str) -> str:
     notes += waiting_claim_notes(client.state, after.state)
     lines = [*(f"Warning: {text}" for file in files for text in file.warnings), *_report(items, notes)]
     return "".join(f"{line}\n" for line in lines)
+
+
+def _decode_file(
+    client: Client, arguments: Arguments, file: ManifestFile, text: str, verb: str
+) -> list[ManifestEntry]:
+    """Decode a file's objects. `text` is the file as it was written, before any names were generated."""
+
+    def decode_all(objects: Iterable[Json]) -> list[ManifestEntry]:
+        return [decode(client, arguments, file.source, one, drop_nulls=verb == "apply") for one in objects]
+
+    def read_again(changed: str) -> None:
+        copy = replace(file, objects=tuple(read_objects(changed, [])))
+        decode_all(next(_with_generated_names([copy], client)).objects if verb == "create" else copy.objects)
+
+    try:
+        return decode_all(file.objects)
+    except KubectlError as error:
+        if hint := invisible_character_hint(text, read_again):
+            raise KubectlError(error.message, hint) from None
+        raise
 
 
 def _with_generated_names(files: Sequence[ManifestFile], client: Client) -> Iterator[ManifestFile]:

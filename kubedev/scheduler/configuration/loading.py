@@ -11,6 +11,7 @@ from copy import deepcopy
 from dataclasses import dataclass, field
 from typing import Any
 
+from kubedev.api.parsing._invisible import invisible_character_hint
 from kubedev.scheduler.configuration.decoding import decode, decode_document
 from kubedev.scheduler.configuration.defaults import with_defaults
 from kubedev.scheduler.configuration.errors import ConfigurationError
@@ -51,7 +52,16 @@ def load_configuration(
 
     Raises ConfigurationError, with kube-scheduler's own message, if kube-scheduler would reject the file.
     """
-    return _configuration(decode(text), out_of_tree, gates)
+
+    def read(text: str) -> Configuration:
+        return _configuration(decode(text), out_of_tree, gates)
+
+    try:
+        return read(text)
+    except ConfigurationError as error:
+        if hint := invisible_character_hint(text, read):
+            error.add_note(hint)
+        raise
 
 
 def configuration_reader(
