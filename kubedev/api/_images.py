@@ -13,10 +13,14 @@ _REFERENCE = re.compile(
     r"(:\w[\w.-]{0,127})?(@sha(256|384|512):[a-f0-9]{64,128})?",
     re.ASCII,
 )
-_LINUX_IMAGE = re.compile(
-    r"(^|/)(ubuntu|debian|alpine|busybox|centos|fedora|rockylinux|almalinux|amazonlinux|ubi[0-9]*|python)([:@][^/]*)?$"
+_BASE_IMAGE = re.compile(
+    r"((docker\.io/|(.+/)?library/)?"
+    r"(ubuntu|debian|alpine|busybox|centos|fedora|rockylinux|almalinux|amazonlinux|python)"
+    r"|registry\.(access\.redhat\.com|redhat\.io)/ubi[0-9]+(/ubi)?"
+    r"|(docker\.io/|nvcr\.io/)?nvidia/(cuda|pytorch|tensorflow)"
+    r"|(docker\.io/)?pytorch/pytorch)([:@][^/]*)?"
 )
-_CUDA_BASE_IMAGE = re.compile(r"(^|/)(nvidia/(cuda|pytorch|tensorflow)|pytorch/pytorch)([:@][^/]*)?$")
+_TENSORFLOW_IMAGE = re.compile(r"(docker\.io/)?tensorflow/tensorflow(:[^/]*)?")
 
 
 def is_valid_reference(image: str) -> bool:
@@ -30,8 +34,13 @@ def has_placeholder(image: str) -> bool:
 
 
 def is_base_image(image: str) -> bool:
-    """Return whether an image is a well-known one that others are built on. Such an image only starts a prompt."""
-    return bool(_LINUX_IMAGE.search(image) or _CUDA_BASE_IMAGE.search(image))
+    """Return whether an image is a well-known one that others are built on."""
+    return bool(_BASE_IMAGE.fullmatch(image))
+
+
+def has_no_program(image: str) -> bool:
+    """Return whether an image is known to start only a prompt."""
+    return is_base_image(image) or bool(_TENSORFLOW_IMAGE.fullmatch(image) and "jupyter" not in image)
 
 
 def default_pull_policy(image: str) -> str:

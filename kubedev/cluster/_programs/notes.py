@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from kubedev.api._images import is_base_image
+from kubedev.api._images import has_no_program
 from kubedev.api.objects import Container, Pod
 from kubedev.cluster._container_config import command_of, container_spec, is_placeholder
 from kubedev.cluster._nvidia import config_manager
@@ -38,7 +38,7 @@ def _only_starts_a_prompt(pod: Pod, container: Container) -> bool:
     if spec.boolean("stdin") or spec.boolean("tty") or is_placeholder(pod, container.name):
         return False
     if not words:
-        return is_base_image(container.image)
+        return has_no_program(container.image)
     return len(words) == 1 and words[0].rpartition("/")[2] in (*SHELLS, "python", "python3")
 
 

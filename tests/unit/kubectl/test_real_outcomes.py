@@ -18,6 +18,21 @@ def mounting(path):
     return {"container": {"volumeMounts": mounts}, "volumes": [{"name": "host", "hostPath": {"path": path}}]}
 
 
+def in_image(image, *command):
+    """Return the fields of a pod that runs a command with the kubelet's socket folder mounted."""
+    fields = mounting("/var/lib/kubelet/device-plugins")
+    return fields | {"container": {**fields["container"], "image": image, "command": list(command)}}
+
+
+def with_pages(medium, *sizes, mounted=True):
+    mounts = [{"name": "pages", "mountPath": "/pages"}] if mounted else []
+    return {
+        "limits": {"memory": "1Gi", **{f"hugepages-{size}": "1Gi" for size in sizes}},
+        "container": {"volumeMounts": mounts},
+        "volumes": [{"name": "pages", "emptyDir": {"medium": medium}}],
+    }
+
+
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
@@ -34,6 +49,13 @@ def mounting(path):
         (pod("web", **mounting("/var/lib/kubelet/device-plugins/")), "start_plugin"),
         (pod("web", container={"image": "rocm/k8s-device-plugin"}), "start_plugin"),
         (pod("web", container={"image": "nvcr.io/nvidia/k8s-dra-driver-gpu:v25.3.0"}), "start_driver"),
+        (pod("web", container={"image": "tensorflow/tensorflow:2.17.0-gpu"}), "CrashLoopBackOff"),
+        (pod("web", container={"image": "mirror.example.org/library/python:3"}), "CrashLoopBackOff"),
+        (pod("web", container={"image": "app:1\u200b"}), "app:1\\u200b"),
+        (pod("web", **in_image("python:3.12", "python", "/code/plugin.py")), "start_plugin"),
+        (pod("web", **with_pages("HugePages")), "hugepages-2Mi"),
+        (pod("web", **with_pages("HugePages-1Gi", "2Mi")), "hugepages-1Gi"),
+        (pod("web", **with_pages("HugePages", "2Mi", "1Gi")), "several"),
         (pod("web", nodeName="worker-17"), "worker-17"),
     ],
     ids=lambda value: value[:16],
@@ -55,6 +77,15 @@ def test_a_pod_that_would_not_work_gets_a_warning(cluster, text, expected):
         {"limits": {"memory": 0}},
         {"nodeName": "gpu-node-1"},
         mounting("/var/lib/kubelet"),
+        {"container": {"image": "ghcr.io/team/python:4"}},
+        {"container": {"image": "ghcr.io/team/pytorch/pytorch"}},
+        {"container": {"image": "tensorflow/tensorflow:latest-gpu-jupyter"}},
+        {"container": {"image": "tensorflow/serving"}},
+        in_image("alpine:3", "sh", "-c", "while true; do ls /host; sleep 5; done"),
+        with_pages("HugePages", "1Gi"),
+        with_pages("HugePages-2048Ki", "2Mi", "1Gi"),
+        with_pages("HugePages", mounted=False),
+        with_pages("Memory"),
     ],
 )
 def test_a_pod_that_would_work_gets_no_warning(cluster, fields):
