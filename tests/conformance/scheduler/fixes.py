@@ -119,6 +119,11 @@ def repair_devices(fix, text):
     status["allocatable"][resource] = status["capacity"][resource]
 
 
+def end_maintenance(node):
+    spec = node["spec"]
+    spec["taints"] = [taint for taint in spec.get("taints", ()) if taint["key"] != "maintenance"]
+
+
 def remove_pods(fix, text):
     names = re.findall(r"\w+/running-\d+", text)
     fix.objects = [obj for obj in fix.objects if obj["kind"] != "Pod" or full_name(obj) not in names]
@@ -136,6 +141,7 @@ def add_node(fix, text):
             if obj["kind"] == "Node":
                 obj["metadata"]["labels"][HOSTNAME] = "new-node"
                 obj["spec"]["unschedulable"], obj["status"]["images"] = False, []
+                end_maintenance(obj)
             elif obj["kind"] == "ResourceSlice":
                 obj["spec"]["nodeName"] = obj["spec"]["pool"]["name"] = "new-node"
             fix.objects.append(obj)
@@ -152,6 +158,7 @@ EDITS = {
     "no host port": remove_host_ports,
     "node affinity preferred": prefer("nodeAffinity", node_preferences),
     "node more": add_node,
+    "node ready": lambda fix, text: end_maintenance(fix.node_in(text)),
     "pod affinity preferred": prefer("podAffinity", pod_preferences),
     "pod anti-affinity preferred": prefer("podAntiAffinity", pod_preferences),
     "pods gone": remove_pods,
