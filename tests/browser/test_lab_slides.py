@@ -61,6 +61,7 @@ def test_every_lab_is_a_talk_with_no_small_or_cropped_text(show, deck_of, lab):
     slides = show(deck_of(lab))
     assert problems(slides) == []
     assert 12 <= slides.count <= 40
+    assert slides.page.locator(".answer-slide:has(.choices):not(:has(.lead))").count() == 0
 
 
 def test_cropped_and_tiny_content_is_noticed(show, small_talk):
@@ -311,21 +312,48 @@ def test_check_warns_about_weak_slides_and_still_passes(chromium, tmp_path, caps
     assert named == ["shifting", "bare", "empty", "repeated"]
 
 
+# The text of each row that a line of a listing is wrapped into.
+ROWS = """(line) => {
+  const [walker, rows] = [document.createTreeWalker(line, NodeFilter.SHOW_TEXT), {}];
+  while (walker.nextNode()) [...walker.currentNode.data].forEach((letter, index) => {
+    const range = new Range();
+    range.setStart(walker.currentNode, index), range.setEnd(walker.currentNode, index + 1);
+    const { top } = range.getBoundingClientRect();
+    rows[top] = (rows[top] ?? "") + letter;
+  });
+  return Object.values(rows);
+}"""
+
+
 def test_a_wrapped_line_never_breaks_inside_a_flag(show, tmp_path):
     flags = [f"--wait-for-peer-number-{n}" for n in range(20)]
     slides = show(small_deck(tmp_path, "%load_ext kubedev", f"flags = {flags}\n\n\nprint(*flags)"))
-    rows = slides.page.locator(".line:not(.command)").evaluate("""(line) => {
-      const [walker, rows] = [document.createTreeWalker(line, NodeFilter.SHOW_TEXT), {}];
-      while (walker.nextNode()) [...walker.currentNode.data].forEach((letter, index) => {
-        const range = new Range();
-        range.setStart(walker.currentNode, index), range.setEnd(walker.currentNode, index + 1);
-        const { top } = range.getBoundingClientRect();
-        rows[top] = (rows[top] ?? "") + letter;
-      });
-      return Object.values(rows);
-    }""")
+    rows = slides.page.locator(".line:not(.command)").evaluate(ROWS)
     assert len(rows) > 1
     assert sorted(word for row in rows for word in row.split()) == sorted(flags)
+
+
+def test_a_long_command_wraps_between_words_and_leaves_the_table_below_it_whole(show, tmp_path):
+    columns = ",".join(f"COLUMN-{n}:.metadata.name" for n in range(7))  # The table has about 90 characters.
+    slides = show(small_deck(tmp_path, CLUSTER.replace(COLUMNS, columns)))
+    command, *table = slides.page.locator(".line").evaluate_all(f"(lines) => lines.map({ROWS})")
+    assert len(command) > 1
+    assert all(row.endswith((" ", ",")) for row in command[:-1])
+    assert [len(rows) for rows in table] == [1, 1, 1]
+    assert problems(slides) == []
+
+
+def test_a_wrapped_message_stays_in_its_column(show, tmp_path):
+    source = "print('REASON      MESSAGE')\nprint('Failed      ' + 'word ' * 40)"
+    slides = show(small_deck(tmp_path, "%load_ext kubedev", source))
+    lefts = slides.page.locator(".line").last.evaluate("""(line) => {
+      const range = new Range();
+      range.selectNodeContents(line);
+      range.setStart(line.firstChild, line.textContent.indexOf("word"));
+      return [...range.getClientRects()].filter((row) => row.width > 50).map((row) => row.left);
+    }""")
+    assert len(lefts) > 1
+    assert max(lefts) - min(lefts) < 2
 
 
 def test_check_fails_for_a_drawing_that_cannot_be_made_readable(chromium, tmp_path, capsys):

@@ -19,7 +19,7 @@ _MAX_COLUMNS = 97
 _MAX_TABLE_WIDTH = 80
 _TABLE_HEADER = re.compile(r"[A-Z][A-Z -]*  [A-Z -]*[A-Z]")
 _MAX_MANIFESTS = 3
-_BOILERPLATE = re.compile(r"\s*(?:- )?(apiVersion|image|selector|labels|imagePullPolicy):")
+_BOILERPLATE = re.compile(r"\s*(apiVersion|image|selector|labels|imagePullPolicy):")
 
 
 def find_key_terms(markdown: str) -> list[str]:
@@ -98,6 +98,12 @@ def manifest_listings(
         settings -= {i for i in settings if texts[i].endswith(":") and i + 1 in settings}
         tagged = {i for i, text in enumerate(texts) if any(phrase in text for phrase in phrases)}
         kept_indexes |= {j for i in tagged for j in (i, *_parents(texts, i))}
+        for i in sorted(kept_indexes, reverse=True):  # A key that has lost all its lines would look empty.
+            if (children := _children(texts, i)) and kept_indexes.isdisjoint(children):
+                if i in tagged or any(_mentions(texts[i], term) for term in key_terms):
+                    texts[i] += " …"
+                else:
+                    kept_indexes.remove(i)
         marked = tagged if phrases else _lines_to_highlight(texts, settings, key_terms)
         lines = _lines_with_gaps(texts, kept_indexes, marked)
         excerpt = len(kept_indexes) < len(texts) or len(documents) > _MAX_MANIFESTS

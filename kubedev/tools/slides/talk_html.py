@@ -11,7 +11,7 @@ from string import ascii_uppercase
 
 from kubedev.tools.slides._formulas import with_formulas
 from kubedev.tools.slides.deck import chart_script, highlighted, markdown_html, page_html
-from kubedev.tools.slides.visuals import Chart, Figure, Listing, Slide, Visual
+from kubedev.tools.slides.visuals import Chart, Figure, Line, Listing, Slide, Visual
 from kubedev.views.drawing.markup import inline_html, strip_markup
 
 __all__ = ["talk_html"]
@@ -84,6 +84,14 @@ def _with_marks(text: str, phrases: Sequence[str]) -> str:
     )
 
 
+def _hanging_indent(line: Line, listing: Listing) -> int:
+    """Return the column at which a line continues if it wraps. A message in a table stays in its own column."""
+    is_output = listing.language == "terminal" and line.role != "command"
+    if is_output and (columns := re.match(r".{0,40}\S {2,}(?=\S)", line.text)):
+        return columns.end()
+    return len(line.text) - len(line.text.lstrip()) + 4
+
+
 def _listing_html(listing: Listing) -> str:
     texts = [_with_marks(line.text, listing.phrases) for line in listing.lines]
     if listing.language in ("python", "yaml"):
@@ -91,8 +99,7 @@ def _listing_html(listing: Listing) -> str:
         html = highlighted(source, listing.language)
         texts = html.partition("<pre>")[2].rpartition("</pre>")[0].split("\n")
     lines = "".join(
-        f'<span class="line {line.role}" style="--indent:{len(line.text) - len(line.text.lstrip())}ch">'
-        f"{text or ' '}</span>"
+        f'<span class="line {line.role}" style="--indent:{_hanging_indent(line, listing)}ch">{text or " "}</span>'
         for line, text in zip(listing.lines, texts, strict=False)
     )
     note = "<small>excerpt</small>" * listing.excerpt

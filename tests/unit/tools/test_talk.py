@@ -5,6 +5,7 @@ from pathlib import Path
 
 import nbformat
 import pytest
+import yaml
 
 from kubedev.lab.slide_capture import KUBECTL_MIME, VISUAL_MIME
 from kubedev.tools import notebooks
@@ -271,6 +272,27 @@ def test_a_highlight_tag_marks_a_line_of_a_manifest():
     cells = text("## A"), text("Set `completions`."), code(manifest, "created", "highlight:parallelism: 3")
     ((listing,),) = (slide.visuals for slide in plan_talk(notebook(*cells), HERE).slides)
     assert [line.text for line in listing.lines if line.role == "marked"] == ["  parallelism: 3"]
+
+
+def excerpt(manifest, nearby_text=""):
+    (listing,) = listings.manifest_listings(yaml.dump(manifest, sort_keys=False), "", nearby_text)
+    assert listing.excerpt
+    return yaml.safe_load("\n".join(line.text for line in listing.lines))
+
+
+def test_an_excerpt_of_a_manifest_has_no_empty_key_and_keeps_its_list_items_apart():
+    containers = [{"image": "a:1", "name": "main"}, {"image": "b:1", "name": "sidecar"}]
+    template = {"metadata": {"labels": {"app": "web", "tier": "front"}}, "spec": {"containers": containers}}
+    spec = {"selector": {"matchLabels": {"app": "web"}}, "template": template}
+    assert excerpt({"apiVersion": "apps/v1", "kind": "Deployment", "spec": spec}) == {
+        "kind": "Deployment",
+        "spec": {"template": {"spec": {"containers": containers}}},
+    }
+
+
+def test_a_mentioned_key_whose_content_is_too_long_does_not_look_empty():
+    manifest = {"kind": "ConfigMap", "data": {f"key-{n}": n for n in range(30)}}
+    assert excerpt(manifest, "Look at `data`.") == {"kind": "ConfigMap", "data": "…"}
 
 
 def test_notes_leave_out_instructions_for_the_notebook():

@@ -11,6 +11,7 @@ const MAX_SIZE = 30;
 const MIN_SIZE_OF_PARTS = 22; // below this size, a drawing that has parts is split
 const TINY_SIZE = 8; // sizes this small tell nothing about whether splitting a slide helps
 const MAX_WRAPPED_SIZE = 24;
+const MAX_COLUMNS = 96; // the characters of a listing that fit across a slide at the smallest size
 // The ways to squeeze a drawing. A way's cost is how much larger it has to make the labels to be worth it.
 const WAYS_TO_SQUEEZE = [
   { together: true, omitted: [], cost: 0 },
@@ -162,11 +163,14 @@ function split(page, size) {
   if (size >= MIN_SIZE) return parts.length > 1 && size < MIN_SIZE_OF_PARTS && !has(".choices") ? eachPart() : [];
   if (page.matches(".title-slide")) return has(".lead") && has(".body") ? [without(".body"), without(".lead, .link, .logos")] : [];
   if (page.matches(".answer-slide") && has(".choice:not(.correct)")) return [without(".choice:not(.correct)")];
-  if (page.matches(".answer-slide") && has(".lead")) return [without(".lead")];
+  // An answer's lead is its question, which has to stay with the choices.
+  if (page.matches(".answer-slide") && parts.length > 1) return eachPart();
+  if (page.matches(".answer-slide") && has(".choices") && has(".visuals")) return [without(".visuals"), without(".lead, .choices")];
+  if (page.matches(".answer-slide") && has(".choices")) return [];
   if (has(".lead") && has(".choices")) return [without(".choices"), without(".lead")];
   if (parts.length > 1) return eachPart();
   if (has(".lead")) return [without(".body"), without(".lead")];
-  if (has(".choices")) return page.matches(".answer-slide") ? [without(".visuals"), without(".choices")] : [without(".choices"), without(".visuals")];
+  if (has(".choices")) return [without(".choices"), without(".visuals")];
   const rowsIn = (root) => (has(".visuals > :nth-child(2)") ? all(".visuals > *", root) : [...all(".line", root), ...proseRows(root)]);
   const rows = rowsIn(page);
   if (rows.length < 2) return [];
@@ -210,6 +214,16 @@ function protectFlags(node) {
   if (node.nodeType !== Node.TEXT_NODE) return node.matches?.(":not(svg, script, style, .notes)") && [...node.childNodes].forEach(protectFlags);
   const pieces = node.data.split(/(?<![\w-])(--?[a-z][\w-]{0,40})/i);
   if (pieces.length > 1) node.replaceWith(...pieces.map((piece, index) => (index % 2 ? createElement("span", "flag", piece) : piece)));
+}
+
+/** Let a line of code or output wrap only if it has to. A command wraps at a space or a comma, and not inside a word. */
+function limitWrapping(line) {
+  line.classList.toggle("whole", line.textContent.length <= MAX_COLUMNS);
+  for (const node of line.matches(".command:not(.whole)") ? [...line.childNodes] : []) {
+    if (node.nodeType !== Node.TEXT_NODE) continue;
+    const pieces = node.data.split(/([^\s,]{1,70},?)/);
+    node.replaceWith(...pieces.flatMap((piece, index) => (index % 2 ? [createElement("span", "flag", piece), createElement("wbr", "")] : [piece])));
+  }
 }
 
 /** Return whether two slides are steps of one drawing, which is so if they have labels in the same places. */
@@ -266,6 +280,7 @@ const planned = [...stack.children];
 await loadPictures();
 if (location.search === "?editable") showLatex();
 stack.querySelectorAll(".prose").forEach(prepareProse);
+stack.querySelectorAll(":is(.terminal, .python) .line").forEach(limitWrapping);
 planned.forEach(protectFlags);
 for (let first = 0, last = 0; first < planned.length; first = ++last) {
   while (isBuildUp(planned[last], planned[last + 1])) last++;
