@@ -126,13 +126,14 @@ def _draw(
     if step >= 2:
         canvas.arrow((plugin.right, 110), (kubelet.x, 110), label="response", color=color(2), mono=True)
         middle = (plugin.right + kubelet.x) / 2
-        canvas.line((middle, 124), (middle, 170), dashed=True)
+        canvas.line((middle, 124 if step == 2 else 110), (middle, 170), dashed=True)
         listing = "\n".join(f"{field}:\n  {value}" for field, value in response_rows)
         canvas.code(_LISTING.x, _LISTING.y, _LISTING.width, listing, highlight=(2, 4, 6) if step == 2 else ())
     if step >= 3:
         canvas.arrow(kubelet.east, runtime.west, label="CreateContainer", color=color(3), mono=True)
         middle = (kubelet.right + runtime.x) / 2
-        canvas.line((_LISTING.right, 236), (middle, 236), (middle, 104), dashed=True, arrow=True)
+        tip = 104 if step == 3 else kubelet.cy + 2  # Only the current step's label covers its arrow.
+        canvas.line((_LISTING.right, 236), (middle, 236), (middle, tip), dashed=True, arrow=True)
         canvas.text(middle - 66, 222, "same settings", size=13, color="muted", anchor="middle")
     if step >= 4:
         box = _CONTAINER

@@ -14,10 +14,12 @@ from kubedev.views.diagrams.numa.lattice import mask_graph, mask_table, with_dev
 from kubedev.views.diagrams.numa.machine import read_hardware, resource_label
 from kubedev.views.diagrams.numa.merge import winning_combination
 from kubedev.views.drawing import WIDTH, Box, Canvas, Diagram, text_width
+from kubedev.views.drawing.surface import replaced_on_slides
 
 _TOP, _HEIGHT = BOARD_HEIGHT + 10, 116
 _HINTS_X, _MERGE_X, _POLICY_X = 16, 390, 730
 _MIDDLE = _TOP + 74
+_SLIDE_WIDTH = 680
 _REASONS = {
     "best-effort": "`best-effort` accepts any hint. The GPUs have to come from outside {0}.",
     "restricted": "`restricted` needs a preferred hint. You see `TopologyAffinityError`.",
@@ -37,15 +39,14 @@ def draw_rejection(policy: str) -> Diagram:
         needs = None if admitted else {provider.resource: provider.request for provider in hints}
         draw_annotated_machine(canvas, placed, "trainer", needs=needs)
     with canvas.part("steps"):
-        canvas.panel(0, _TOP, WIDTH, _HEIGHT)
         if policy == "none":
+            canvas.panel(0, _TOP, WIDTH, _HEIGHT)
             text = "This policy doesn't use hints."
             canvas.text(WIDTH / 2, _TOP + _HEIGHT / 2, text, size=15, bold=True, anchor="middle")
         else:
             merge = machine.decide(policy, **TRAINER).merge
             assert merge is not None
-            _draw_merge(canvas, hints, merge)
-            _draw_decision(canvas, admitted, _REASONS[policy])
+            _draw_steps(canvas, hints, merge, policy, admitted)
     if admitted:
         title, verb = "`trainer` is admitted, but its CPUs and GPUs are on different NUMA nodes", "were"
     else:
@@ -62,10 +63,26 @@ def draw_rejection(policy: str) -> Diagram:
     return Diagram(canvas, title, caption, tables=tables, graph=with_devices(graph, placed))
 
 
-def _draw_heading(canvas: Canvas, x: float, number: int, text: str) -> None:
+def _draw_steps(
+    canvas: Canvas, hints: Sequence[ResourceHints], merge: Merge, policy: str, admitted: bool
+) -> None:
+    """Draw the three steps in a row. A slide has the third one below the others."""
+    slide, below = Canvas(_SLIDE_WIDTH), _TOP + _HEIGHT + 12
+    slide.panel(0, _TOP, _SLIDE_WIDTH, _HEIGHT)
+    _draw_merge(slide, hints, merge)
+    slide.panel(0, below, _SLIDE_WIDTH, _HEIGHT - 16)
+    _draw_decision(slide, _HINTS_X, below, 560, admitted, _REASONS[policy])
+    with replaced_on_slides(canvas, slide, f"Why {policy} {'admits' if admitted else 'rejects'} trainer"):
+        canvas.panel(0, _TOP, WIDTH, _HEIGHT)
+        _draw_merge(canvas, hints, merge)
+        canvas.arrow((_POLICY_X - 48, _MIDDLE - 18), (_POLICY_X - 8, _MIDDLE - 18), color="ink")
+        _draw_decision(canvas, _POLICY_X, _TOP, 256, admitted, _REASONS[policy])
+
+
+def _draw_heading(canvas: Canvas, x: float, number: int, text: str, top: float = _TOP) -> None:
     with canvas.unit():
-        canvas.badge(x + 12, _TOP + 22, number, color="ink")
-        canvas.text(x + 32, _TOP + 22, text, bold=True)
+        canvas.badge(x + 12, top + 22, number, color="ink")
+        canvas.text(x + 32, top + 22, text, bold=True)
 
 
 def _draw_chip(canvas: Canvas, x: float, y: float, hint: TopologyHint, *, picked: bool, dropped: bool) -> Box:
@@ -114,16 +131,13 @@ def _draw_merge(canvas: Canvas, hints: Sequence[ResourceHints], merge: Merge) ->
         x = _MERGE_X + 32
         verdict, reason = "{0, 1} is too wide", "The two remaining hints have no NUMA node in common."
     canvas.text(x, _MIDDLE - 18, verdict, color="unhealthy", bold=True)
-    with canvas.detail():
-        canvas.paragraph(x, _MIDDLE - 7, 210, reason, size=13, color="muted")
+    canvas.paragraph(x, _MIDDLE - 7, 210, reason, size=13, color="muted")
 
 
-def _draw_decision(canvas: Canvas, admitted: bool, reason: str) -> None:
-    _draw_heading(canvas, _POLICY_X, 3, "The policy decides")
+def _draw_decision(canvas: Canvas, x: float, top: float, width: float, admitted: bool, reason: str) -> None:
+    _draw_heading(canvas, x, 3, "The policy decides", top)
     verdict, color = ("Admitted", "free") if admitted else ("Rejected", "unhealthy")
     with canvas.unit():
-        canvas.arrow((_POLICY_X - 48, _MIDDLE - 18), (_POLICY_X - 8, _MIDDLE - 18), color="ink")
-        canvas.verdict(_POLICY_X + 12, _MIDDLE - 18, admitted)
-        canvas.text(_POLICY_X + 32, _MIDDLE - 18, verdict, color=color, bold=True)
-    with canvas.detail():
-        canvas.paragraph(_POLICY_X + 32, _MIDDLE - 7, 256, reason, size=13, color="muted")
+        canvas.verdict(x + 12, top + 56, admitted)
+        canvas.text(x + 32, top + 56, verdict, color=color, bold=True)
+    canvas.paragraph(x + 32, top + 67, width, reason, size=13, color="muted")

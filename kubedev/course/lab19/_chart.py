@@ -2,11 +2,13 @@
 
 import re
 from collections.abc import Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 
 import networkx as nx
 
 from kubedev.views.drawing import Box, Canvas, Diagram, Table
+from kubedev.views.drawing.surface import replaced_on_slides
 
 
 @dataclass(frozen=True)
@@ -162,6 +164,10 @@ NONE_OF_THESE = (
     "Warning in `kubectl get events --sort-by=.lastTimestamp`, and read the log of the component that wrote it."
 )
 _ROW, _SIGN_X, _CAUSE_X = 39, 362, 742
+_SLIDE_ROW = 54
+_INSUFFICIENT = Cause(
+    "`Insufficient VENDOR/gpu`", "It has many possible causes", "Run describe nodes next.", ""
+)
 
 
 def _command(canvas: Canvas, x: float, y: float, lines: Sequence[str], width: float = 122) -> Box:
@@ -169,6 +175,14 @@ def _command(canvas: Canvas, x: float, y: float, lines: Sequence[str], width: fl
     box = canvas.rect(x, y - height / 2, width, height, fill="ink", radius=7)
     for index, line in enumerate(lines):
         canvas.text(x + 10, box.y + 15.5 + 17 * index, line, size=13, color="ground", mono=True, bold=True)
+    return box
+
+
+def _status(canvas: Canvas, x: float, y: float, lines: Sequence[str]) -> Box:
+    height = 18 * len(lines) + 16
+    box = canvas.card(x, y - height / 2, 162, height, color="accent", tinted=True)
+    for index, line in enumerate(lines):
+        canvas.text(x + 10, box.y + 17 + 18 * index, line, size=13, color="accent", bold=True)
     return box
 
 
@@ -191,6 +205,19 @@ def _cause(canvas: Canvas, source: Box, x: float, y: float, cause: Cause) -> Non
             canvas.badge(1034, y, cause.lab)
 
 
+def _on_slides(
+    canvas: Canvas, top: float, status: Sequence[str], commands: Sequence[str], causes: Sequence[Cause]
+) -> AbstractContextManager[None]:
+    """Give slides a narrower and taller branch, with the status above the command."""
+    slide, top = Canvas(), 4 * top  # A phone shows all of these branches in one drawing.
+    command = _command(slide, 190, top + _SLIDE_ROW * (len(causes) - 1) / 2, commands, 130)
+    box = _status(slide, command.right - 162, command.y - 40 - 9 * len(status), status)
+    slide.arrow((command.cx, box.bottom), (command.cx, command.y - 2))
+    for index, cause in enumerate(causes):
+        _cause(slide, command, _SIGN_X, top + _SLIDE_ROW * index, cause)
+    return replaced_on_slides(canvas, slide, " ".join(status))
+
+
 def draw_chart() -> Diagram:
     """Draw the chart. The same branches are its graph and its table."""
     canvas, rows = Canvas(), []
@@ -209,14 +236,13 @@ def draw_chart() -> Diagram:
         ys = {key: top + _ROW * index for index, key in enumerate(keys)}
         is_pending = _ON_NODES[0] in keys
         middle = top + _ROW * (1 if is_pending else (len(keys) - 1) / 2)
-        height = 18 * len(status) + 16
         with canvas.aside():
             canvas.line((8, 32), (8, middle), (24, middle), color="accent", width=2, arrow=True, radius=6)
-        with canvas.part(status[0]):
-            box = canvas.card(26, middle - height / 2, 162, height, color="accent", tinted=True)
-            for index, line in enumerate(status):
-                canvas.text(36, box.y + 17 + 18 * index, line, size=13, color="accent", bold=True)
-            canvas.arrow(box.east, (206, middle))
+        causes = [CAUSES[key] for key in keys if key not in _ON_NODES] + (
+            [_INSUFFICIENT] if is_pending else []
+        )
+        with canvas.part(status[0]), _on_slides(canvas, top, status, commands, causes):
+            canvas.arrow(_status(canvas, 26, middle, status).east, (206, middle))
             command = _command(canvas, 208, middle, commands)
             for key, y in ys.items():
                 if key not in _ON_NODES:
@@ -227,7 +253,9 @@ def draw_chart() -> Diagram:
                 canvas.text(_SIGN_X, y - 9, "Insufficient", size=13, mono=True)
                 canvas.text(_SIGN_X, y + 9, "VENDOR/gpu", size=13, mono=True)
         if is_pending:
-            with canvas.part("Insufficient"):  # The whole branch is too tall for one slide.
+            sign, causes = ["Insufficient", "VENDOR/gpu"], [CAUSES[key] for key in _ON_NODES]
+            # The whole branch is too tall for one slide.
+            with canvas.part("Insufficient"), _on_slides(canvas, y, sign, ["describe nodes"], causes):
                 nodes = _command(canvas, _SIGN_X - 6, y + 4.5 * _ROW, ["describe nodes"], 130)
                 for key in _ON_NODES:
                     _cause(canvas, nodes, nodes.right + 28, ys[key], CAUSES[key])

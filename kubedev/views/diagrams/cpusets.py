@@ -98,9 +98,9 @@ def draw_cpusets(
     legend += [("other", others_label)] * any(row.exclusive and row.pod_uid != pod_uid for row in rows)
     legend += [("unknown", "reserved for the system")] * bool(kubelet.cpus.policy)
     with canvas.part("grid"), canvas.unit():
-        legend_box = canvas.legend(4, height + 18, legend)
+        legend_box = canvas.legend(left + 4, height + 18, legend)
         if partly_owned_cores(kubelet, pod_uid):
-            x, y = (4, legend_box.bottom + 14) if narrow else (legend_box.right + 22, legend_box.cy)
+            x, y = left + 4, legend_box.bottom + 14
             canvas.rect(x, y - 8, 16, 16, stroke="unhealthy", stroke_width=2.4, radius=4)
             canvas.text(x + 26, y, "the pod has only part of this core", size=13, color="muted")
 

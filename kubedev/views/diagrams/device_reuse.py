@@ -143,7 +143,11 @@ def draw_device_reuse(
             _draw_outcome(canvas, flow, stacks[name], turns)
     if error is not None:
         _draw_error(canvas, stacks[turns[-1].name].x + 100, flow.box(stacks[turns[-1].name]).y, error)
-    canvas.legend(0, max(bottom + 22, canvas.height + 18), _LEGEND)
+    x, y = 0.0, max(bottom + 22, canvas.height + 18)
+    for (
+        entry
+    ) in _LEGEND:  # A slide would squeeze the flows into a corner above a legend that is one wide piece.
+        x = canvas.legend(x, y, [entry]).right + 22
     if flow.note:
         canvas.text(0, canvas.height + 12, flow.note, size=13, color="muted")
 

@@ -6,7 +6,7 @@ message gets its own box, called a *chip*.
 """
 
 from collections.abc import Sequence
-from contextlib import nullcontext
+from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING
 
 from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
@@ -14,6 +14,7 @@ from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.cycle import Decision
 from kubedev.views.diagrams.node_fits import NodeFit, ResourceComparison, read_node_fits
 from kubedev.views.drawing import WIDTH, Box, Canvas, Diagram, Point, Table, spread, text_width
+from kubedev.views.drawing.surface import replaced_on_slides
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -77,7 +78,7 @@ def draw_fits(
                 canvas, card, rows, with_lines=show_message and not decision.node_name
             )
     if show_message:
-        with canvas.part("message"):
+        with canvas.part("message"), _message_on_slides(canvas, top + height + 58, decision, node_fits):
             _draw_message(canvas, top + height + 58, decision, arrow_starts)
     alt = " ".join([f"{title}.", *(f"{node.name}: {', '.join(node.reasons) or 'fits'}." for node in shown)])
     return Diagram(
@@ -297,6 +298,27 @@ def _draw_message(
             for start, x in zip(starts, spread(len(starts), chip.x, chip.right, max_step=60), strict=True):
                 canvas.curve(start, (x, chip.y - 1), color="unhealthy", width=1.8, arrow=True, vertical=True)
         left = chip.right + 16
+
+
+def _message_on_slides(
+    canvas: Canvas, top: float, decision: Decision, nodes: Sequence[NodeFit]
+) -> AbstractContextManager[None]:
+    """Give slides a message that names the nodes behind each reason, because it has no cards above it there."""
+    parts = _counted_reasons(decision)
+    if not 0 < len(parts) <= _MAX_CHIPS or not all(part in decision.message for part in parts.values()):
+        return nullcontext()
+    slide = Canvas(canvas.width)
+    slide.text(0, top + 10, f"0/{decision.num_all_nodes} nodes are available:", size=13, mono=True)
+    width = min(max(text_width(part, 13, bold=True, mono=True) for part in parts.values()) + 20, 440)
+    for row, (reason, part) in enumerate(parts.items()):
+        chip = slide.rect(
+            0, top + 34 + 44 * row, width, 32, fill="unhealthy-soft", stroke="unhealthy", radius=6
+        )
+        slide.text(10, chip.cy, part, size=13, color="unhealthy", bold=True, mono=True, max_width=width - 16)
+        if names := ", ".join(node.name for node in nodes if reason in node.reasons):
+            slide.arrow((width + 60, chip.cy), (width + 4, chip.cy), color="unhealthy")
+            slide.text(width + 68, chip.cy, names, size=13, bold=True, max_width=240)
+    return replaced_on_slides(canvas, slide, "The message counts the nodes for each reason")
 
 
 def _draw_event_name(canvas: Canvas, top: float, name: str, color: str) -> None:

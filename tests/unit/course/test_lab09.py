@@ -142,6 +142,17 @@ def test_cards_work_for_unusual_amounts_and_names():
     assert "Too many pods" in diagram.graph
 
 
+def test_the_message_on_a_slide_names_the_nodes_behind_each_reason(cluster):
+    nodes = nodes_of(cluster)
+    canvas = draw_fits(run_scheduling_cycle(TRAINER, nodes), nodes, "No room").canvas
+    hints = (group.get("data-fit", "") for group in ElementTree.fromstring(canvas.content()).iter("g"))
+    (slide,) = (hint.removeprefix("substitute ") for hint in hints if hint.startswith("substitute "))
+    assert list(ElementTree.fromstring(slide).itertext())[1:] == [
+        *["2 Insufficient cpu", "gpu-node-1, gpu-node-2"],
+        *["2 Insufficient nvidia.com/gpu", "gpu-node-2, gpu-node-3"],
+    ]
+
+
 def test_large_cluster_shows_three_cards_and_says_so():
     with start_cluster([], nodes=6) as large:
         large.cordon("gpu-node-6")

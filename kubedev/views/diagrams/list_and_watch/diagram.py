@@ -22,6 +22,7 @@ __all__ = ["draw_timeline"]
 _LEFT, _RIGHT = 150, 1044
 _STREAM_Y, _HEALTH_TOP, _HEALTH_HEIGHT, _CHART_TOP, _CHART_BOTTOM = 74, 94, 96, 228, 358
 _MAX_MARKS, _MAX_ROWS, _MARK_STEP, _GAP = 8, 6, 21, 14
+_POLE_GAP = 6  # The distance from an event's text to the line that runs up its left side.
 _MAX_LISTS_ON_SLIDES = 4  # With more events than this, a slide may show only their labels.
 _TICK_STEPS_SECONDS = (10, 30, 60, 120, 300, 600, 1800, 3600)
 
@@ -230,7 +231,7 @@ def _draw_messages(canvas: Canvas, spans: Sequence[_Span]) -> list[str]:
         second_line_width = (
             _list_width(span.moment)
             if span.moment.kind == "list"
-            else text_width(_detail(span.moment), 13) * detailed
+            else (text_width(_detail(span.moment), 13) + _POLE_GAP) * detailed
         )
         return max(text_width(span.moment.label, 13, bold=True), second_line_width)
 
@@ -241,7 +242,7 @@ def _draw_messages(canvas: Canvas, spans: Sequence[_Span]) -> list[str]:
     while not fits(shown, detailed):
         del shown[0]
     widths = [width_of(span, detailed) for span in shown]
-    lefts = [span.left - 8 for span in shown]
+    lefts = [span.left - (0 if detailed and span.moment.kind != "list" else 8) for span in shown]
     for n in range(1, len(shown)):
         lefts[n] = max(lefts[n], lefts[n - 1] + widths[n - 1] + _GAP)
     for n in reversed(range(len(shown))):
@@ -271,16 +272,23 @@ def _draw_event(
     moment = span.moment
     if moment.kind != "list":
         color = "unhealthy" if moment.kind == "end" else "ink"
-        canvas.text(left, 26 if detailed else 42, moment.label, size=13, color=color, bold=True)
-        with canvas.detail():
-            canvas.text(left, 44, _detail(moment) * detailed, size=13, color="muted")
-        canvas.line((min(max(span.left, left + 8), left + width - 8), 55), (span.left, _STREAM_Y), width=1)
+        if detailed:  # The line goes up to the label, because a slide may leave out the detail.
+            canvas.line((left, 20), (left, 55), (span.left, _STREAM_Y), width=1)
+            canvas.text(left + _POLE_GAP, 26, moment.label, size=13, color=color, bold=True)
+            with canvas.detail():
+                canvas.text(left + _POLE_GAP, 44, _detail(moment), size=13, color="muted")
+        else:
+            x = min(max(span.left, left + 8), left + width - 8)
+            canvas.line((x, 55), (span.left, _STREAM_Y), width=1)
+            canvas.text(left, 42, moment.label, size=13, color=color, bold=True)
         return
-    canvas.text(left, 9, moment.label, size=13, bold=True)
+    label = canvas.text(left, 9, moment.label, size=13, bold=True)
     box = Box(left, 23, max(_list_width(moment), 24), 32)
-    canvas.line(
-        (min(max(span.left, left + 8), box.right - 8), box.bottom), (span.left, _STREAM_Y), color="accent"
-    )
+    # The line starts a little to the right of its dot, because a slide would move an upright line with the list.
+    x = min(max(span.left + 0.5, left + 8), min(box.right, label.right) - 8)
+    # If a slide may leave out the list, the line continues behind it to the label.
+    behind = [(x, 18.0)] if is_crowded else []
+    canvas.line(*behind, (x, box.bottom), (span.left, _STREAM_Y), color="accent")
     x = left + 6
     with canvas.detail() if is_crowded else nullcontext(), canvas.unit():
         canvas.rect(box.x, box.y, box.width, box.height, stroke="accent", radius=10)

@@ -1,10 +1,13 @@
 """A timeline matches the cluster's history, and its diagram holds for any run."""
 
+import re
 from random import Random
+from xml.etree import ElementTree
 
 import pytest
 
 from kubedev import Cluster
+from kubedev.views.drawing import Box
 
 GPU = "nvidia.com/gpu"
 
@@ -33,6 +36,29 @@ def test_timeline_and_chart_follow_a_failure_and_a_crash(cluster):
     assert marks == ["healthy", "unhealthy", "unhealthy", "unknown"]
     capacity, allocatable = timeline.chart().data
     assert (capacity.y, allocatable.y) == ((4, 4, 4, 0, 0), (4, 3, 0, 0, 0))
+
+
+@pytest.mark.parametrize("failures", [0, 4])
+def test_each_events_line_reaches_its_label_or_list_when_a_slide_leaves_out_the_details(cluster, failures):
+    cluster.start_plugin(GPU, devices=4)
+    for number in range(failures):
+        cluster.advance(100)
+        cluster.set_health(f"d{number}", healthy=False)
+    cluster.advance(100)
+    cluster.kill_plugin(GPU)
+    timeline = cluster.timeline()
+    canvas = timeline.diagram().canvas
+    svg = ElementTree.fromstring(canvas.content())
+    for detail in svg.findall(".//*[@data-fit='detail']"):
+        detail.clear()
+    labels = [box for text, box in canvas.texts if text in {moment.label for moment in timeline.moments}]
+    lists = [Box(*(float(r.get(key)) for key in ("x", "y", "width", "height"))) for r in svg.iter("rect")]
+    dots = {(float(dot.get("cx")), float(dot.get("cy"))) for dot in svg.iter("circle")}
+    paths = [[float(n) for n in re.findall(r"[\d.]+", path.get("d"))] for path in svg.iter("path")]
+    tops = [(x, y) for x, y, *rest in paths if tuple(rest[-2:]) in dots and y < rest[-1]]
+    assert len(tops) == len(timeline.moments)
+    for x, y in tops:
+        assert any(box.overlaps(Box.around(x, y, 16, 16)) for box in labels + lists)
 
 
 def test_timeline_never_guesses_the_resource(cluster):
