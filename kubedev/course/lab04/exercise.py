@@ -106,7 +106,7 @@ def _draw_case(case: Mapping[str, Any], expected: set[str] | None, actual: Colle
         )
     if aligned := [xs[device] for device in case["aligned"]]:
         canvas.bracket(min(aligned) - 19, max(aligned) + 19, 22, "aligned", color="accent", above=True)
-    for y, label, choice in ((100, "One valid choice", expected), (144, "Your choice", actual)):
+    for y, label, choice in ((100, "Expected", expected), (144, "Your choice", actual)):
         canvas.text(0, y, label, size=13)
         if choice is None:
             canvas.text(131, y, "Reject the pod", size=13, color="unhealthy", bold=True)
@@ -153,6 +153,7 @@ def allocation_exercise() -> Exercise:
         count=100,
         ordered=False,
         judge=judge_choice,
+        judge_note="If GPUs tie, you can choose any of them.",
         sort_key=lambda case: (len(_all_devices(case)), bool(case["preferred"]), case["needed"]),
         describe=lambda _case, value: (
             "The kubelet rejects the pod."

@@ -103,6 +103,8 @@ def _judge(case: Any, actual: Any) -> str | None:
                 isinstance(i, str) for i in ids
             ):
                 return f"The value for `{resource}` in `{name}` should be a set of device IDs."
+        if missing := sorted(expected.keys() - given.keys()):
+            return f"Your dict `{name}` is missing the key `{missing[0]}`."
         unused = set(case["registered"]) - set(expected)
         if {key: set(ids) for key, ids in given.items() if ids or key not in unused} != expected:
             return f"Your `{name}` differs from the kubelet's."

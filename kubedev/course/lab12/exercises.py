@@ -112,6 +112,7 @@ def eviction_order_exercise() -> Exercise:
             {"pods": {"etl": _pod(16, 9), "cache": _pod(4, 3)}},
         ],
         judge=_judge,
+        judge_note="If pods tie, they can be in any order.",
         after_pass=_rank_last_night,
         may_mutate=True,
         hints=[

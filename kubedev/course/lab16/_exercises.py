@@ -40,7 +40,9 @@ def _ask_plugin(all_ids: list[str], free_ids: list[str], needed: int) -> list[st
 
 def judge_replicas(case: Mapping[str, Any], actual: Any) -> str | None:
     """Explain why the plugin would never choose these replicas, or return None if it could. Order doesn't matter."""
-    if not isinstance(actual, list | tuple | set) or not all(isinstance(each, str) for each in actual):
+    if not isinstance(actual, list | tuple | set | frozenset) or not all(
+        isinstance(each, str) for each in actual
+    ):
         return 'The result should be a list of IDs such as `"d0::1"`.'
     if unusable := sorted(set(actual) - set(case["free_ids"])):
         return f"{unusable[0]} isn't a free replica."
@@ -199,6 +201,7 @@ def placement_exercise() -> Exercise:
         },
         examples=[{"shapes": [_SHAPES["3g.40gb"], _SHAPES["4g.40gb"]], "used": set()}],
         judge=_judge_placement,
+        judge_note="Any placement that fits is correct.",
         may_mutate=True,
         hints=[
             "Which memory slices does an instance cover if it starts at `start`? When is that position open?",

@@ -91,6 +91,7 @@ def gang_exercise() -> Exercise:
         ],
         count=24,
         judge=_judge,
+        judge_note="Any placement that fits is correct.",
         describe=lambda _case, nodes: "The job has to wait." if nodes is None else "The job can start.",
         hints=[
             "Could you place the pods one at a time on paper, and only keep the result if the last one fits too?",

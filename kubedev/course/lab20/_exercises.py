@@ -197,6 +197,7 @@ def pick_devices_exercise() -> Exercise:
         count=36,
         may_mutate=True,
         judge=_judge_admission,
+        judge_note="If devices tie, you can choose any of them.",
         hints=[
             "Which two questions does the kubelet ask? One is about the policy, and the other is about the devices.",
             "Skip the policy's check, and leave `aligned` empty, if the policy is `none` or the hints are `None`.",

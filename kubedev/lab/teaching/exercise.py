@@ -1,7 +1,7 @@
 """An exercise: a function for the student to write, and the cases that it is tested on."""
 
 import inspect
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Mapping, Sequence, Set
 from copy import deepcopy
 from dataclasses import dataclass
@@ -93,8 +93,9 @@ class Exercise:
         """Return whether two results are equal.
 
         A list equals a tuple with the same items. If the exercise has `ordered=False`, the order of the items is
-        ignored.
+        ignored. Where `first` has a set, `second` may have a list or a tuple without duplicates.
         """
+        second = _with_sets_like(first, second)
         if not self.ordered and self.describe_type(first) == self.describe_type(second) == "a list or a set":
             return Counter(map(_comparable, first)) == Counter(map(_comparable, second))
         return _comparable(first) == _comparable(second)
@@ -122,6 +123,21 @@ class Exercise:
                 f"a case must have the solution's parameters {self.parameters}, got {tuple(case)}"
             )
         return {name: case[name] for name in self.parameters}
+
+
+def _with_sets_like(model: Any, value: Any) -> Any:
+    """Return a copy of `value` that has a set wherever `model` has one and `value` has something equivalent."""
+    if isinstance(model, Mapping) and isinstance(value, Mapping):
+        items = dict(value)
+        if isinstance(value, defaultdict) and value.default_factory in (set, list):
+            items = {key: set() for key in model if model[key] == set()} | items
+        return {key: _with_sets_like(model.get(key), item) for key, item in items.items()}
+    if isinstance(model, Set) and isinstance(value, list | tuple):
+        members = set(map(_comparable, value))
+        return members if len(members) == len(value) else value
+    if isinstance(model, list | tuple) and model and isinstance(value, list | tuple):
+        return [_with_sets_like(model[min(i, len(model) - 1)], item) for i, item in enumerate(value)]
+    return value
 
 
 def _comparable(value: Any) -> Hashable:

@@ -5,13 +5,13 @@ A case is a dict with the arguments for one call to the function.
 
 import inspect
 import traceback
-from collections.abc import Callable, Sized
+from collections.abc import Callable, Mapping, Sized
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass
 from typing import Any
 
-from kubedev.lab.teaching.exercise import Case, Exercise, Mistake
+from kubedev.lab.teaching.exercise import Case, Exercise, Mistake, _with_sets_like
 from kubedev.lab.teaching.result import CheckResult, DetailRow
 from kubedev.lab.teaching.safe_call import CallOutcome, EndlessLoopError, call_safely
 from kubedev.lab.teaching.source import format_value, has_placeholder
@@ -125,10 +125,34 @@ def _find_problem(exercise: Exercise, case: Case, expected: Any, actual: Any) ->
         else:
             verdict = None if exercise.results_equal(expected, actual) else ""
     except Exception:  # The result has the right type, but its contents could be anything.
-        return "The result doesn't have the same structure as the expected one."
+        difference = _find_difference(exercise, expected, _with_sets_like(expected, actual))
+        return difference or "The result doesn't have the same structure as the expected one."
     if not isinstance(verdict, str | None):
         raise TypeError(f"a judge must return None or a sentence, got {verdict!r}")
     return verdict
+
+
+def _find_difference(exercise: Exercise, expected: Any, actual: Any, path: str = "result") -> str:
+    """Name the first part of a result that has the wrong type or the wrong keys. Return "" if there is none."""
+    if isinstance(expected, Mapping) and isinstance(actual, Mapping):
+        for key in (*expected, *actual):
+            if key not in actual:
+                return f"`{path}` is missing the key `{format_value(key)}`."
+            if key not in expected:
+                return f"`{path}` shouldn't have the key `{format_value(key)}`."
+        parts = [(key, expected[key], actual[key]) for key in expected]
+    elif isinstance(expected, list | tuple) and isinstance(actual, list | tuple):
+        parts = [(index, *pair) for index, pair in enumerate(zip(expected, actual, strict=False))]
+    else:
+        wanted, given = exercise.describe_type(expected), exercise.describe_type(actual)
+        is_wrong_type = wanted != given and expected is not None and actual is not None
+        return f"`{path}` is {given}, but it should be {wanted}." if is_wrong_type else ""
+    for key, expected_part, actual_part in parts:
+        if difference := _find_difference(
+            exercise, expected_part, actual_part, f"{path}[{format_value(key)}]"
+        ):
+            return difference
+    return ""
 
 
 def _is_unfinished(function: Callable[..., Any], trials: list[_Trial]) -> bool:
@@ -183,18 +207,12 @@ def _failed_result(name: str, exercise: Exercise, trials: list[_Trial], failure:
         summary = traceback.format_exception_only(error)[-1].strip()
         details.append(DetailRow("Error", f"{summary}\n{failure.outcome.line}".strip(), good=False))
     else:
-        sentence = failure.problem or ""
-        # The exercise's `describe` and `diagram` can't handle every value that a student might return.
-        if failure.comparable and exercise.describe and not sentence:
-            with suppress(Exception):
-                if meaning := exercise.describe(failure.case, actual):
-                    sentence = f"**What your result would mean:** {meaning}"
+        # Format the value first, because merely reading a defaultdict changes it.
+        shown = format_value(actual, _value_width(exercise))
+        details.append(DetailRow("Actual", shown, failure.problem or _explain(exercise, failure), good=False))
         if failure.comparable and exercise.diagram:
-            with suppress(Exception):
+            with suppress(Exception):  # A diagram can't handle every value that a student might return.
                 diagram = exercise.diagram(failure.case, failure.expected, actual)
-        details.append(
-            DetailRow("Actual", format_value(actual, _value_width(exercise)), sentence, good=False)
-        )
     cases = [trial.problem is None for trial in trials]
     mistake_hints = _hint_for_mistake(exercise, trials, failure) if failure.comparable else []
     return CheckResult(
@@ -208,6 +226,19 @@ def _failed_result(name: str, exercise: Exercise, trials: list[_Trial], failure:
         hints=list(dict.fromkeys([*mistake_hints, *exercise.hints])),
         first_hint_fits=bool(mistake_hints),
     )
+
+
+def _explain(exercise: Exercise, failure: _Trial) -> str:
+    """Say how a wrong result differs from the expected one, or return "" if the two values have to show that."""
+    actual = _with_sets_like(failure.expected, failure.outcome.value)
+    if difference := _find_difference(exercise, failure.expected, actual):
+        return difference
+    if exercise.describe:
+        with suppress(Exception):  # `describe` can't handle every value that a student might return.
+            meaning = exercise.describe(failure.case, failure.outcome.value)
+            if meaning and meaning != exercise.describe(failure.case, failure.expected):
+                return f"**What your result would mean:** {meaning}"
+    return ""
 
 
 def _hint_for_mistake(exercise: Exercise, trials: list[_Trial], failure: _Trial) -> list[str]:
@@ -252,7 +283,7 @@ def _inputs_row(exercise: Exercise, case: Case) -> DetailRow:
 
 def _expected_row(exercise: Exercise, trial: _Trial) -> DetailRow:
     sentence = exercise.describe(trial.case, trial.expected) if exercise.describe else ""
-    if exercise.judge:
+    if exercise.judge and trial.expected is not None:
         sentence = f"{sentence} {exercise.judge_note}".strip()
     return DetailRow("Expected", format_value(trial.expected, _value_width(exercise)), sentence, good=True)
 
