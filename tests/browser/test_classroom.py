@@ -108,6 +108,28 @@ def test_shift_enter_leaves_a_tall_diagrams_title_in_view_and_manifests_are_yaml
     expect(cards(lab.page, "diagram").locator(".kdl-title")).to_be_in_viewport(ratio=1)
 
 
+def test_the_instruction_of_kubectl_edit_and_the_reason_for_a_pending_pod_stay_in_view(open_lab, lab_server):
+    start = (
+        f"{SETUP}\nfrom kubedev import Cluster\nfrom kubedev.course.pod_manifest import pod_manifest\n"
+        "cluster = Cluster(gpus=4, controllers=True, transport='memory')\n"
+        "cluster.apply('nvidia-device-plugin')\n"
+        "for n in range(5): cluster.apply(pod_manifest(f'web-{n}', {'nvidia.com/gpu': 1}))"
+    )
+    edit = "%kubectl edit -n kube-system daemonset nvidia-device-plugin"
+    path = write_lab(lab_server.folder / "edit", start, "cluster.show()", edit, "# more" + "\n" * 20)
+    lab = open_lab(path, width=1366, height=768)
+    lab.page.locator("cell=0").locator(".jp-InputPrompt").click()
+    for _ in range(2):
+        lab.page.keyboard.press("Shift+Enter")
+    expect(lab.output(1).locator("[data-k='why']")).to_contain_text("Insufficient")
+    drawing = lab.output(1).locator(".kd-scroll").first
+    assert drawing.evaluate("(drawing) => drawing.scrollHeight <= drawing.clientHeight + 1")
+    lab.page.keyboard.press("Shift+Enter")
+    expect(lab.page.locator("cell=3")).to_contain_text("DaemonSet")
+    lab.settle()
+    expect(lab.output(2)).to_be_in_viewport(ratio=0.9)
+
+
 # Beat every half second instead of every two minutes, and let the test move the clock forward.
 _FAST_PAGE = """const every = window.setInterval, now = Date.now;
 window.setInterval = (does, time, ...more) => every(does, time === 120_000 ? 500 : time, ...more);

@@ -8,6 +8,8 @@ event.stopPropagation();
 const steps = [...this.querySelectorAll(".kdl-step")];
 const next = steps.findIndex((step) => step.classList.contains("kdl-current")) + move;
 if (!steps[next]) return;
+// Hiding the step that has the focus would also take the arrow keys away.
+if (event.target.closest(".kdl-step")) this.querySelector(`[data-move="${move}"]`).focus({ preventScroll: true });
 steps.forEach((step, index) => step.classList.toggle("kdl-current", index === next));
 this.querySelectorAll(".kdl-progress > *").forEach((item, index) => {
   item.classList.toggle("kdl-reached", index <= next);

@@ -20,9 +20,18 @@ function highlightManifests({ model }) {
   update();
 }
 
+/** Return the output of `%kubectl edit`, if that command added this cell and the cell hasn't run yet. */
+function instructionAbove(cell) {
+  const above = cell?.previousElementSibling;
+  const isNew = cell?.querySelector(".jp-InputPrompt")?.textContent === "[ ]:";
+  const edits = /%kubectl\b.* edit /.test(above?.querySelector(".cm-content")?.textContent ?? "");
+  return isNew && edits ? above.querySelector(".jp-OutputArea") : null;
+}
+
 /**
  * After Shift+Enter, keep the top of the cell's diagram in view until the reader does something else. JupyterLab
- * scrolls to the next cell instead, which pushes the title of a tall diagram out of the window.
+ * scrolls to the next cell instead, which pushes the title of a tall diagram out of the window. The same goes for the
+ * instruction that `%kubectl edit` prints above the cell that it adds.
  */
 function keepTitlesInView() {
   let following = true; // the reader may have pressed the keys before this script arrived
@@ -31,7 +40,8 @@ function keepTitlesInView() {
   const adjust = () => {
     if (!following) return;
     const active = document.querySelector(".jp-NotebookPanel:not(.lm-mod-hidden) .jp-Cell.jp-mod-active");
-    const card = active?.previousElementSibling?.querySelector(".jp-OutputArea :is(.kdl, .kubedev)");
+    const previous = active?.previousElementSibling;
+    const card = previous?.querySelector(".jp-OutputArea :is(.kdl, .kubedev)") ?? instructionAbove(previous);
     const scroller = card?.closest(".jp-WindowedPanel-outer");
     if (!scroller || !card.offsetParent) return;
     const hidden = scroller.getBoundingClientRect().top + MARGIN - card.getBoundingClientRect().top;

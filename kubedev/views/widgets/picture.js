@@ -69,6 +69,7 @@ class View {
     this.shownAt = -Infinity;
     if (onAction) {
       const act = (event) => {
+        if (event.key && (event.shiftKey || event.ctrlKey || event.metaKey || event.altKey)) return; // runs the cell
         const mark = event.target.closest?.("[data-action]") ?? (event.key ? null : markUnderPointer(event, this.svg));
         if (!mark || (event.key && event.key !== "Enter" && event.key !== " ")) return;
         event.preventDefault();

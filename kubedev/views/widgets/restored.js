@@ -1,4 +1,5 @@
-// Keeps kubedev's widgets working on a slow page, after a kernel restart, and in a reopened notebook.
+// Keeps kubedev's widgets working on a slow page, after a kernel restart, and in a reopened notebook. It also keeps
+// the keyboard focus in the notebook when a widget redraws.
 //
 // A model holds a widget's state, and a view displays a model on the page.
 
@@ -15,6 +16,29 @@ if (!globalThis.kubedevLastInput) {
   note();
   for (const type of ["keydown", "pointerdown", "wheel"]) addEventListener(type, note, { capture: true, passive: true });
 }
+
+/**
+ * When a widget removes, hides or disables the focused element, pass the focus to the nearest element around it.
+ * Otherwise, it drops to <body>, where JupyterLab's shortcuts, such as Shift+Enter, do nothing.
+ */
+function keepFocus() {
+  let path = []; // the focused element and its ancestors
+  const focusable = ":is([tabindex], button, input, select, textarea, summary, a):not(:disabled)";
+  const isUsable = (node) => node.matches?.(focusable) && node.checkVisibility({ visibilityProperty: true });
+  const observer = new MutationObserver(() => {
+    if (document.activeElement !== document.body && isUsable(document.activeElement)) return;
+    path.find(isUsable)?.focus({ preventScroll: true });
+  });
+  const follow = (event) => {
+    observer.disconnect();
+    const cell = event.target.closest?.(".kubedev, .kdl")?.closest(".jp-Cell");
+    path = event.composedPath();
+    if (cell) observer.observe(cell, { subtree: true, childList: true, attributes: true });
+  };
+  for (const type of ["focusin", "pointerdown"]) addEventListener(type, follow, { capture: true, passive: true });
+}
+
+globalThis.kubedevKeepsFocus ??= (keepFocus(), true);
 
 /** Whether the page is visible and the reader has used it recently, so that it deserves to keep its kernel. */
 const isAttended = () =>

@@ -388,8 +388,8 @@ class StageView {
     const positionText = words.of.replace("{at}", at).replace("{last}", last);
     this.slider.setAttribute("aria-valuetext", positionText);
     this.positionText.textContent = isSingleFrame ? "" : positionText;
-    this.enable([this.start, this.back], at > 0);
-    this.enable([this.forward, this.end], at < last);
+    this.start.disabled = this.back.disabled = at <= 0;
+    this.forward.disabled = this.end.disabled = at >= last;
     this.toggle.disabled = last === 0;
     this.toggle.textContent = run.playing ? words.pause : words.play;
     SPEEDS.forEach((speed, index) => this.speeds[index].setAttribute("aria-pressed", speed === run.speed));
@@ -403,14 +403,6 @@ class StageView {
     this.showReport();
     this.requestGraph();
     if (this.graph && run.graph && run.graph !== this.graphShown) this.graph.show((this.graphShown = run.graph), words.table);
-  }
-
-  /** Enable or disable buttons. A focused, disabled button swallows key presses, so move the focus away first. */
-  enable(buttons, enabled) {
-    for (const control of buttons) {
-      if (!enabled && document.activeElement === control) this.root.focus({ preventScroll: true });
-      control.disabled = !enabled;
-    }
   }
 
   /** Update the status line. It shows the mode, such as live or paused, and buttons that leave that mode. */
@@ -432,7 +424,6 @@ class StageView {
     const labels = exits.map(([label]) => label).join();
     if (labels === this.exitLabels) return;
     this.exitLabels = labels;
-    if (this.exits.contains(document.activeElement)) this.root.focus({ preventScroll: true });
     this.exits.replaceChildren();
     for (const [label, onclick] of exits) button(this.exits, label, onclick);
   }
@@ -539,7 +530,6 @@ class StageView {
       if (event.key !== "Escape") return;
       event.stopPropagation(); // JupyterLab would leave the cell
       this.form.hidden = true;
-      this.root.focus();
     };
     this.form.onsubmit = (event) => {
       event.preventDefault();

@@ -1,0 +1,107 @@
+"""The keyboard keeps working after a click in any kind of widget."""
+
+import pytest
+from playwright.sync_api import expect
+
+from kubedev.views.texts import ui_text
+from tests.browser.cards import cards, wait_for_widgets
+from tests.browser.jupyterlab import LabPage
+from tests.browser.panel import WORDS, PanelPage
+from tests.browser.test_classroom import write_lab
+
+CELLS = [
+    """%load_ext kubedev
+from kubedev import Cluster
+from kubedev.course import lab00, lab04, lab19
+cluster = Cluster(gpus=4, controllers=True, transport="memory")
+cluster.apply("nvidia-device-plugin")
+cluster.apply("one-gpu")""",
+    "cluster.show()",
+    "lab00.tour()",
+    'lab00.ask("allocatable-after-one-pod")',
+    "lab04.explore(next(iter(lab04.lesson.explorers)))",
+    'lab00.check(lambda devices: (len(devices), 0), "node_status")',
+    "lab00.progress()",
+    "lab19.diagnose(lab19.incident(2))",
+    'cluster.allocation("trainer")',
+]
+# Count the key's commands instead of running them, which would replace the widget.
+_CATCH_RUNS = """() => {
+  const { commands } = window.jupyterapp, execute = commands.execute.bind(commands);
+  window.runs = 0;
+  commands.execute = (id, given) =>
+    id === "notebook:run-cell-and-select-next" ? Promise.resolve(window.runs++) : execute(id, given);
+}"""
+
+
+@pytest.fixture(scope="module")
+def lab(chromium, lab_server):
+    context = chromium.new_context(viewport={"width": 1366, "height": 5000}, reduced_motion="reduce")
+    lab = LabPage(context.new_page(), lab_server)
+    lab.open(write_lab(lab_server.folder / "focus", *CELLS))
+    lab.run_all()
+    wait_for_widgets(lab.page)
+    lab.page.evaluate(_CATCH_RUNS)
+    yield lab
+    context.close()
+    lab_server.end_kernels()
+    assert lab.errors == []
+
+
+def assert_shift_enter_works(lab):
+    lab.settle()
+    runs = lab.page.evaluate("window.runs")
+    lab.page.keyboard.press("Shift+Enter")
+    lab.page.wait_for_function("(runs) => window.runs === runs + 1", arg=runs, timeout=30_000, polling=100)
+
+
+def test_the_live_diagram(lab):
+    panel = PanelPage(lab.page, lab.output(1).locator(".kd-theatre"))
+    panel.wait_for_history()
+    panel.press(ui_text("live.button.add-pod"))
+    panel.press(ui_text("form.paste.press"))
+    expect(panel.pods).to_have_count(3)
+    assert_shift_enter_works(lab)
+    panel.svg.locator("[data-k='control/delete/trainer'] button").click()
+    expect(panel.pods).to_have_count(2)
+    assert_shift_enter_works(lab)
+    panel.notice.get_by_label(WORDS["close"]).click()
+    assert_shift_enter_works(lab)
+
+    gpu = panel.svg.locator("g[data-k^='device/']").last
+    gpu.click()
+    expect(gpu).to_contain_text(ui_text("state.unhealthy"))
+    assert_shift_enter_works(lab)
+    for expected in ("did.kill_plugin.registered", "did.kill_plugin.backoff"):
+        panel.press(ui_text("live.button.stop"))
+        expect(panel.notice).to_contain_text(ui_text(expected))
+        assert_shift_enter_works(lab)
+
+    panel.wait_for_history()
+    for label in (
+        "back",
+        "forward",
+        "back",
+        "to-live",
+    ):  # Next is disabled at the end, and the last one goes away.
+        panel.press(WORDS[label])
+        assert_shift_enter_works(lab)
+
+
+def test_a_tour_keeps_its_arrow_keys(lab):
+    tour = cards(lab.page, "tour")
+    tour.locator(".kdl-current summary").last.click()
+    for step in (1, 2):
+        lab.page.keyboard.press("ArrowRight")
+        expect(tour.locator(".kdl-step").nth(step)).to_contain_class("kdl-current")
+    assert_shift_enter_works(lab)
+
+
+@pytest.mark.parametrize("cell", range(3, len(CELLS)))
+def test_the_cards(lab, cell):
+    controls = lab.output(cell).locator(
+        ":is(button, summary, input[type=radio], g[data-pick]):not([aria-disabled=true], :disabled):visible"
+    )
+    for place in (0, -1, 1, -2, 0):  # A click can add and remove controls, so take them from both ends.
+        controls.nth(place % controls.count()).click()
+        assert_shift_enter_works(lab)
