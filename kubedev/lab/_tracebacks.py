@@ -31,33 +31,28 @@ def is_ours(frame: FrameType) -> bool:
 def shorten_tracebacks() -> None:
     """Make the current notebook, if there is one, show kubedev's errors briefly."""
     shell = notebook_shell()
-    if shell is None or hasattr(shell, "_kubedev_good_cells"):
+    if shell is None or hasattr(shell, "_kubedev_shortens_tracebacks"):
         return
-    good_cells = shell._kubedev_good_cells = set()  # The source of each cell that has run without an error.
-    cell, show = "", shell.showtraceback
-
-    def before_cell(info: Any) -> None:
-        nonlocal cell
-        cell = info.raw_cell
-
-    def after_cell(result: Any) -> None:
-        if result is not None and result.success:
-            good_cells.add(result.info.raw_cell)
+    shell._kubedev_shortens_tracebacks = True
+    show = shell.showtraceback
 
     @wraps(show)
     def show_briefly(*arguments: Any, **options: Any) -> None:
         error = sys.exception()  # This is None for `%tb`, which therefore shows everything.
-        if error is None or hasattr(error, "_render_traceback_") or not _is_expected(error):
+        if (
+            error is None
+            or _reveal_readers_error(error)
+            or hasattr(error, "_render_traceback_")
+            or not _is_expected(error)
+        ):
             show(*arguments, **options)
             return
-        vars(error)["_render_traceback_"] = lambda: _describe(error, worked_before=cell in good_cells)
+        vars(error)["_render_traceback_"] = lambda: _describe(error)
         try:
             show(*arguments, **options)
         finally:
             del vars(error)["_render_traceback_"]
 
-    shell.events.register("pre_run_cell", before_cell)
-    shell.events.register("post_run_cell", after_cell)
     shell.showtraceback = show_briefly
 
 
@@ -69,9 +64,13 @@ def _is_readers(frame: FrameType) -> bool:
     return _package(frame) not in _LIBRARIES
 
 
+def _frames(error: BaseException) -> list[FrameType]:
+    return [frame for frame, _ in walk_tb(error.__traceback__)]
+
+
 def _is_expected(error: BaseException) -> bool:
     """Return whether kubedev was interrupted or raised this error on purpose, and the reader's code didn't cause it."""
-    frames = [frame for frame, _ in walk_tb(error.__traceback__)]
+    frames = _frames(error)
     first = next((index for index, frame in enumerate(frames) if is_ours(frame)), None)
     if first is None or any(map(_is_readers, frames[first:])):
         return False
@@ -89,7 +88,22 @@ def _is_expected(error: BaseException) -> bool:
     return was_raised and is_ours(frames[-1]) and isinstance(error, kinds)
 
 
-def _describe(error: BaseException, *, worked_before: bool) -> list[str]:
+def _reveal_readers_error(error: BaseException) -> bool:
+    """Return whether kubedev failed while the reader's code was handling another error, and make that error show.
+
+    kubedev raises errors `from None` to hide its own earlier ones, but that also hides the reader's.
+    """
+    ours = [error]
+    while (earlier := ours[-1].__context__) is not None and not any(map(_is_readers, _frames(earlier))):
+        ours.append(earlier)
+    if earlier is None or not any(map(is_ours, _frames(error))) or _is_readers(_frames(error)[-1]):
+        return False
+    for each in ours:
+        each.__suppress_context__ = each.__cause__ is not None
+    return True
+
+
+def _describe(error: BaseException) -> list[str]:
     """Return the reader's lines that led to an error, its message, and what to do next."""
     lines = []
     for frame, number in walk_tb(error.__traceback__):
@@ -102,5 +116,7 @@ def _describe(error: BaseException, *, worked_before: bool) -> list[str]:
     else:
         message = error.args[0] if isinstance(error, KeyError) and error.args else error
         lines.append(f"{type(error).__name__}: {message}")
-        lines.append(ui_text("lab.worked-before" if worked_before else "lab.full-traceback"))
+    lines += map(str, getattr(error, "__notes__", ()))
+    if not isinstance(error, KeyboardInterrupt):
+        lines.append(ui_text("lab.full-traceback"))
     return [escape_control_chars(line) for line in lines]

@@ -24,8 +24,9 @@ def install() -> None:
         in_lab = re.match(r"\d\d-", PurePath(os.environ.get("JPY_SESSION_NAME", "")).name)
         name_is_missing = isinstance(error, NameError) and (in_lab or error.name == "lab")
         magic_is_missing = isinstance(error, UsageError) and "%kubectl` not found" in str(error)
-        has_started = "kubedev" in shell.extension_manager.loaded or "lab" in shell.user_ns
-        if magic_is_missing or (name_is_missing and not has_started):
+        if "kubedev" in shell.extension_manager.loaded:
+            return
+        if magic_is_missing or (name_is_missing and "lab" not in shell.user_ns):
             print(_HINT, file=sys.stderr)
 
     shell.events.register("post_run_cell", explain)

@@ -9,6 +9,7 @@ from traitlets.config import Config
 from kubedev import Cluster
 from kubedev.cluster.event_loop import Loop
 from kubedev.cluster.simulation import Simulation
+from kubedev.tools.jupyter import _first_cell
 
 GPU = "nvidia.com/gpu"
 KILL = f'cluster.kill_plugin("{GPU}")'
@@ -79,12 +80,12 @@ def test_an_interrupted_wait_stops_a_cell(shell, monkeypatch):
     assert "finished" not in shell.user_ns
 
 
-def test_a_cell_that_fails_on_its_second_run_gets_a_short_error_and_advice(shell, capsys):
+def test_a_cell_that_fails_on_its_second_run_gets_a_short_error(shell, capsys):
     assert shell.run_cell(KILL).success
     assert type(shell.run_cell(KILL).error_in_exec) is ValueError
     shown = capsys.readouterr().out
     assert KILL in shown
-    assert "next cell" in shown
+    assert "already" in shown
     assert "find_plugin_key" not in shown
     shell.run_cell("%tb")
     assert "find_plugin_key" in capsys.readouterr().out
@@ -95,7 +96,41 @@ def test_a_short_error_keeps_the_readers_own_lines(shell, capsys):
     shown = capsys.readouterr().out
     assert all(part in shown for part in ("tidy('typo')", "cluster.delete(name)", "KeyError"))
     assert "find_pod" not in shown
-    assert "next cell" not in shown
+
+
+def test_an_error_is_shown_the_same_whether_or_not_its_cell_has_worked_before(shell, capsys):
+    source, shown = "cluster.advance(seconds)", []
+    for seconds in (-1, 1, -1):
+        shell.user_ns["seconds"] = seconds
+        assert shell.run_cell(source).success == (seconds > 0)
+        shown.append(capsys.readouterr().out)
+    assert shown[0] == shown[2]
+
+
+@pytest.mark.parametrize(
+    "cleanup", ["cluster.delete('typo')", "cluster.apply('kind: [')", "cluster.advance(-1)"]
+)
+def test_a_failed_cleanup_doesnt_hide_the_readers_own_error(shell, capsys, cleanup):
+    shell.run_cell(f"try:\n    cluster.apply(manifets)\nfinally:\n    {cleanup}")
+    assert "NameError" in capsys.readouterr().out
+
+
+def test_an_errors_notes_are_shown(shell, capsys):
+    shell.run_cell(
+        "try:\n    cluster.delete('typo')\nexcept KeyError as error:\n    error.add_note('tidy'.upper())\n    raise"
+    )
+    assert "TIDY" in capsys.readouterr().out
+
+
+def test_only_a_kernel_without_the_magics_is_told_to_start_over(shell, capsys, monkeypatch):
+    monkeypatch.setattr(_first_cell, "get_ipython", lambda: shell)
+    _first_cell.install()
+    shell.run_cell("# List the pods\n%%kubectl get pods")
+    assert _first_cell._HINT not in capsys.readouterr().err
+    shell.extension_manager.loaded.remove("kubedev")
+    del shell.magics_manager.magics["line"]["kubectl"]
+    shell.run_cell("%kubectl get pods")
+    assert _first_cell._HINT in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
