@@ -28,7 +28,13 @@ from kubedev.lab.controls.links import Links
 from kubedev.lab.panel_drawing import NARROW, WIDE, Draw, draw_cluster
 from kubedev.lab.run import idle
 from kubedev.lab.run.actions import format_as_code, perform_action
-from kubedev.lab.run.panel_forms import build_forms, note_on_manifest, note_on_plugin, with_unused_names
+from kubedev.lab.run.panel_forms import (
+    build_forms,
+    note_on_manifest,
+    note_on_plugin,
+    note_on_plugin_pod,
+    with_unused_names,
+)
 from kubedev.lab.run.panel_state import PanelState
 from kubedev.lab.run.player import Player
 from kubedev.views.live._summary import summarize
@@ -45,6 +51,9 @@ MIN_WIDTH_FOR_WIDE = 820
 
 _SKIP_SECONDS = (10, 301)
 """How far each of the clock's buttons skips ahead. The second one goes just past Kubernetes' 5-minute timeouts."""
+
+_MAX_DRAWN_ADVANCES = 20
+"""If the clock is advanced more often than this in a row, the diagram skips to the last time."""
 
 _ACTIONS_WITHOUT_REWIND = ("show_node", "resume", "start_over", "back_to_live", "go_live", "reset")
 
@@ -158,7 +167,7 @@ class Panel(Stage):
             history[steps[-2]].state.messages
         ):
             del steps[-2]
-        return steps
+        return _shorten_long_waits(steps, history)
 
     def _frame(self, step: int) -> Frame:
         history = self.lab.history
@@ -364,7 +373,8 @@ class Panel(Stage):
         """
         plugin = self.lab.state.plugins.get((action.get("node", ""), action.get("resource", "")))
         if action.get("do") == "set_health" and plugin is not None and not plugin.alive:
-            raise ValueError(ui_text("panel.no-plugin", resource=plugin.resource))
+            advice = note_on_plugin_pod(self.lab.state, plugin)
+            raise ValueError(advice or ui_text("panel.no-plugin", resource=plugin.resource))
         kind, _, resource_and_id = str(action.get("do", "")).partition(":")
         if kind != "device":
             return action
@@ -412,6 +422,21 @@ class Panel(Stage):
                 return  # The history has dropped every step that this diagram shows, so the old frames stay.
             self._states, self._frame_steps = self._states[dropped:], self._frame_steps[dropped:]
             self.put(0, [self._frame(step) for step in self._frame_steps])
+
+
+def _shorten_long_waits(steps: Sequence[int], history: History) -> list[int]:
+    """Leave out the middle of each long series of advances, because drawing thousands of frames takes minutes."""
+    kept: list[int] = []
+    advances = cut = 0
+    for step in steps:
+        messages = history[step].state.messages
+        if messages and messages[-1].source == "you":
+            advances = advances + 1 if messages[-1].key == "clock-advanced" else 0
+            if advances <= _MAX_DRAWN_ADVANCES + 1:
+                cut = len(kept)
+            del kept[cut:]
+        kept.append(step)
+    return kept
 
 
 def _frame_at(step: int, frame_steps: Sequence[int]) -> int:

@@ -193,6 +193,15 @@ def current_run(state: ClusterState, node: str) -> PluginRun | None:
     )
 
 
+def is_waiting_to_restart(state: ClusterState, node: str) -> bool:
+    """Return whether the plugin's container on a node has exited, and its kubelet is going to restart it."""
+    run = state.gpu_plugins.get(node)
+    pod = state.store.pods.get(run.container[0]) if run else None
+    if pod is None or pod.deletion_timestamp is not None or pod.phase != "Running":
+        return False
+    return current_run(state, node) is None
+
+
 def sync(state: ClusterState, node: str) -> ClusterState:
     """Stop the servers of a container that has exited, start those of a new one, and report failed GPUs."""
     if any(

@@ -97,7 +97,8 @@ def _container_status(pod: Pod, container: Container, state: ClusterState, recor
     runs = {run.attempt: run for run in recording.runs.get((pod.uid, container.name), ())}
     # The export of a long history doesn't go back to the start of every run.
     code = (process.exit_code or 0) if process else 0
-    run = runs.get(attempt, ContainerRun(attempt, state.now, exit_code=128 - code if code < 0 else code))
+    code, start_error = 128 - code if code < 0 else code, process.start_error if process else ""
+    run = runs.get(attempt, ContainerRun(attempt, state.now, exit_code=code, start_error=start_error))
     previous = _terminated(runs[attempt - 1]) if attempt - 1 in runs else {}
     backing_off = find_back_off(record, state.now) if record.reason == "CrashLoopBackOff" else None
 

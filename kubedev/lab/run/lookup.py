@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from kubedev.api.messages import Device
 from kubedev.api.objects import Node, Pod
 from kubedev.api.selectors import Taint
+from kubedev.cluster._nvidia.plugin_pod import is_waiting_to_restart
 from kubedev.cluster.state import ClusterState
 from kubedev.core.holdings import who_holds
 
@@ -58,6 +59,13 @@ def find_plugin_key(state: ClusterState, resource: str = "", node: str = "") -> 
     for key, plugin in sorted(running, key=lambda each: each[1].node not in state.store.nodes):
         if resource in ("", plugin.name) and node in ("", plugin.node):
             return key
+    matching = [p for p in state.plugins.values() if resource in ("", p.name) and node in ("", p.node)]
+    if any(plugin.settings is not None and is_waiting_to_restart(state, plugin.node) for plugin in matching):
+        raise ValueError(
+            "that device plugin isn't running, but it will restart in its pod. To wait for that, call advance(300)"
+        )
+    if any(plugin.phase == "dead" for plugin in matching):
+        raise ValueError("that device plugin isn't running, because it has already exited or been killed")
     names = ", ".join(f"{plugin.name} on {plugin.node}" for _, plugin in running) or "none"
     raise ValueError(f"that device plugin isn't running, so start it first (running plugins: {names})")
 

@@ -10,7 +10,9 @@ from itertools import chain, count
 from typing import Any
 
 from kubedev.api.manifests import Manifests
-from kubedev.cluster.state import ClusterState
+from kubedev.cluster._nvidia.plugin import RESOURCE
+from kubedev.cluster._nvidia.plugin_pod import current_run, is_waiting_to_restart
+from kubedev.cluster.state import ClusterState, PluginState
 from kubedev.lab.run.panel_state import PanelState
 from kubedev.views.texts import ui_text
 
@@ -77,8 +79,22 @@ def note_on_manifest(cluster: PanelState, result: object) -> str:
     if not isinstance(result, Manifests):
         return ""
     notes = [ui_text("panel.skipped", kind=skipped.kind, name=skipped.name) for skipped in result.skipped]
-    notes += [ui_text("panel.offer", resources=name) for name in cluster._missing_resources(result.pods)]
+    for name in cluster._missing_resources(result.pods):
+        plugins = [plugin for plugin in cluster.state.plugins.values() if plugin.resource == name]
+        if not any(plugin.alive for plugin in plugins):
+            advice = filter(None, (note_on_plugin_pod(cluster.state, plugin) for plugin in plugins))
+            notes.append(next(advice, ui_text("panel.offer", resources=name)))
     return "\n".join([*notes, *result.notes])
+
+
+def note_on_plugin_pod(state: ClusterState, stopped: PluginState) -> str:
+    """Say how a stopped plugin comes back, if it has a pod. Otherwise, return ""."""
+    if stopped.settings is None and stopped.resource != RESOURCE:
+        return ""
+    if is_waiting_to_restart(state, stopped.node):
+        return ui_text("panel.plugin-restarts", resource=stopped.resource)
+    was_replaced = stopped.settings is None and current_run(state, stopped.node) is not None
+    return ui_text("panel.plugin-replaced", resource=stopped.resource) if was_replaced else ""
 
 
 def note_on_plugin(cluster: PanelState, action: Mapping[str, Any]) -> str:

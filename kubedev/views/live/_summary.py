@@ -4,9 +4,11 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kubedev.api.objects import Pod
+from kubedev.cluster._nvidia.plugin import RESOURCE
+from kubedev.cluster._nvidia.plugin_pod import current_run, is_waiting_to_restart
 from kubedev.cluster.state import ClusterState, Message
 from kubedev.views.live.captions import node_of
-from kubedev.views.live.facts import devices_on
+from kubedev.views.live.facts import devices_on, kubectl_status
 from kubedev.views.texts import TEXTS, ui_text
 
 _MAX_NAMED = 3
@@ -17,11 +19,9 @@ def summarize(action: Mapping[str, Any], before: ClusterState, after: ClusterSta
     name, messages = action["do"], after.messages[len(before.messages) :]
     if name in ("start_over", "back_to_live", "go_live", "resume", "show_node"):
         return ui_text(f"did.{name}", node=action.get("node"))
-    changed = [
-        pod for uid, pod in after.store.pods.items() if _status(pod) != _status(before.store.pods.get(uid))
-    ]
+    changed = [pod for uid, pod in after.store.pods.items() if _status(after, uid) != _status(before, uid)]
     if name == "apply" and len(changed) == 1 and changed[0].uid not in before.store.pods:
-        first = ui_text("did.apply.pod", pod=changed[0].name, status=_status(changed.pop()))
+        first = ui_text("did.apply.pod", pod=changed[0].name, status=_status(after, changed.pop().uid))
     elif name == "set_health":
         first = _health_change(before, after)
     elif f"did.{name}" in TEXTS:
@@ -31,7 +31,9 @@ def summarize(action: Mapping[str, Any], before: ClusterState, after: ClusterSta
         return ""
     others = [
         ui_text(
-            "did.pod" if pod.uid in before.store.pods else "did.new-pod", pod=pod.name, status=_status(pod)
+            "did.pod" if pod.uid in before.store.pods else "did.new-pod",
+            pod=pod.name,
+            status=_status(after, pod.uid),
         )
         for pod in changed
     ]
@@ -48,6 +50,7 @@ def _outcome(
     node = action.get("node") or next(iter(before.kubelets), "")
     plugin = before.plugins.get((node, action.get("resource", "")))
     backs_off = any(("reason", "CrashLoopBackOff") in message.values for message in messages)
+    has_plugin_pod = current_run(before, node) is not None or is_waiting_to_restart(before, node)
     match action["do"]:
         case "kill_plugin" | "restart_kubelet" | "advance" if "registered" in keys:
             several = action["do"] == "restart_kubelet" and keys.count("registered") > 1
@@ -58,6 +61,8 @@ def _outcome(
             return ".no-pod"
         case "start_plugin" if "registered" not in keys:
             return ".unregistered"
+        case "start_plugin" if action["resource"] == RESOURCE and has_plugin_pod:
+            return ".competes"
         case "start_plugin" if plugin is not None and plugin.alive:
             return ".replaced" if plugin.settings is None else ".competes"
         case "delete" if any(pod.deletion_timestamp is not None for pod in _named(after, action["pod"])):
@@ -77,11 +82,11 @@ def _named(state: ClusterState, name: str) -> list[Pod]:
     return [pod for pod in state.store.pods.values() if name in (pod.name, f"{pod.namespace}/{pod.name}")]
 
 
-def _status(pod: Pod | None) -> str:
-    if pod is None:
+def _status(state: ClusterState, uid: str) -> str:
+    if (pod := state.store.pods.get(uid)) is None:
         return ""
-    phase = pod.phase or "Pending"
-    return ui_text("live.phase-on", phase=phase, node=pod.node_name) if pod.node_name else phase
+    status = kubectl_status(state, pod)
+    return ui_text("live.phase-on", phase=status, node=pod.node_name) if pod.node_name else status
 
 
 def _health_change(before: ClusterState, after: ClusterState) -> str:

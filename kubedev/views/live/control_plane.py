@@ -6,7 +6,7 @@ The API server's box shows the stored Node object and pods. The scheduler's box 
 from kubedev.api.objects import Pod
 from kubedev.views.controls import make_action
 from kubedev.views.drawing import Box, Canvas, Color
-from kubedev.views.live.facts import status_of, why_not_running
+from kubedev.views.live.facts import kubectl_status, status_of, why_not_running
 from kubedev.views.live.scene import Scene
 from kubedev.views.texts import ui_text
 
@@ -22,7 +22,7 @@ _BELOW_SERVER = 96  # Room for two arrows, the scheduler's box and the panel's m
 # That keeps the scheduler's box in view.
 _MAX_STRETCH = 420
 _MAX_PODS, _MAX_RESOURCES, _MAX_SEGMENTS = 4, 2, 8
-_PHASE_COLORS: dict[str, Color] = {"Running": "free", "Pending": "reusable", "Failed": "unhealthy"}
+_STATUS_COLORS: dict[str, Color] = {"Running": "free", "Completed": "muted", "Terminating": "muted"}
 
 
 def draw_control_plane(scene: Scene, node: str, height: float) -> tuple[Box, float]:
@@ -124,10 +124,10 @@ def _draw_pods(scene: Scene, y: float) -> float:
     if not pods:
         return scene.draw_note("pods/none", _ROW_X + 10, y + 8, ui_text("live.no-pods"), _ROW_WIDTH) + 8
     current_pod = dict(scene.message.values).get("pod") if scene.message else None
-    most_relevant = sorted(pods, key=lambda pod: (pod.name != current_pod, pod.phase == "Running"))[
-        :_MAX_PODS
-    ]
-    chosen = {pod.uid for pod in most_relevant}
+    by_relevance = sorted(
+        pods, key=lambda pod: (pod.name != current_pod, pod.phase == "Running" and not pod.reason)
+    )
+    chosen = {pod.uid for pod in by_relevance[:_MAX_PODS]}
     for pod in (pod for pod in pods if pod.uid in chosen):
         _draw_pod(scene, pod, y, pod.name == current_pod)
         y += 46
@@ -140,8 +140,9 @@ def _draw_pods(scene: Scene, y: float) -> float:
 
 def _draw_pod(scene: Scene, pod: Pod, y: float, is_current: bool) -> None:
     name = pod.name if pod.namespace == "default" else f"{pod.namespace}/{pod.name}"
-    phase = "Terminating" if pod.deletion_timestamp is not None else pod.phase or "Pending"
-    status_text = ui_text("live.phase-on", phase=phase, node=pod.node_name) if pod.node_name else phase
+    status = kubectl_status(scene.state, pod)
+    status_text = ui_text("live.phase-on", phase=status, node=pod.node_name) if pod.node_name else status
+    is_starting = pod.phase in ("", "Pending")
     available_width = _ROW_WIDTH - (108 if scene.interactive else 44)
     with scene.part(f"pod/{name}", tooltip=why_not_running(pod)[1]) as canvas:
         canvas.rect(_ROW_X, y, _ROW_WIDTH, 42, fill="accent-soft" if is_current else "panel", radius=8)
@@ -153,7 +154,7 @@ def _draw_pod(scene: Scene, pod: Pod, y: float, is_current: bool) -> None:
             y + 30,
             status_text,
             size=13,
-            color=_PHASE_COLORS.get(phase, "muted"),
+            color=_STATUS_COLORS.get(status, "reusable" if is_starting else "unhealthy"),
             max_width=available_width,
         )
     target = f"{pod.namespace}/{pod.name}"

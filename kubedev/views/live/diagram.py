@@ -8,7 +8,7 @@ from kubedev.cluster.state import ClusterState
 from kubedev.views.drawing import WIDTH
 from kubedev.views.live.captions import caption_of, node_of
 from kubedev.views.live.control_plane import draw_control_plane
-from kubedev.views.live.facts import node_names, tables_of, why_not_running
+from kubedev.views.live.facts import kubectl_status, node_names, tables_of, why_not_running
 from kubedev.views.live.node import KUBELET, LEFT, ROW_HEIGHT, draw_node, draw_node_row
 from kubedev.views.live.scene import Scene
 from kubedev.views.picture import Picture
@@ -98,7 +98,7 @@ def _explain_stuck_pod(scene: Scene, y: float) -> float:
     """Show Kubernetes' explanation for the newest pod that is unschedulable or has failed. Return the new height."""
     for pod in reversed(list(scene.state.store.pods.values())):
         if message := why_not_running(pod)[1]:
-            text = ui_text("live.why", pod=pod.name, phase=pod.phase or "Pending", message=message)
+            text = ui_text("live.why", pod=pod.name, phase=kubectl_status(scene.state, pod), message=message)
             with scene.part("why") as canvas:
                 return canvas.paragraph(2, y + 6, WIDTH - 4, text, size=13, color="muted", mono=True).bottom
     return y

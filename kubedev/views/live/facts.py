@@ -7,9 +7,13 @@ from typing import TYPE_CHECKING
 
 from kubedev.api.objects import Pod
 from kubedev.cluster._nvidia.hardware import GPUNode
+from kubedev.cluster._nvidia.plugin import RESOURCE
 from kubedev.cluster._nvidia.queries import gpu_node
+from kubedev.cluster.recorder import Recording
 from kubedev.cluster.state import ClusterState
 from kubedev.core.holdings import who_holds
+from kubedev.kubectl.objects.pod_status import pod_status
+from kubedev.kubectl.printers.pod_columns import pod_columns
 from kubedev.views.drawing import DeviceMark, Table
 from kubedev.views.live.captions import caption_of
 from kubedev.views.texts import ui_text
@@ -72,16 +76,18 @@ def devices_on(state: ClusterState, node: str) -> dict[str, list[DeviceFacts]]:
         ]
         for resource, devices in sorted(manager.all_devices.items())
         if devices
+        and resource in manager.healthy_devices  # The kubelet drops a resource whose plugin is long gone.
     }
 
 
 def earlier_holders(state: ClusterState, node: str, gpu: str) -> list[str]:
-    """Return the pods that got the whole of a GPU, such as d0, before its plugin began to list parts of it."""
+    """Return the pods that got the whole of a GPU, such as d0, even if its plugin lists it under other IDs by now."""
     hardware, pods = gpu_node(state, node), state.store.pods
     return [
         pods[holding.pod_uid].name
         for holding in who_holds(state.kubelets[node].devices)
-        if holding.pod_uid in pods and _alias_and_gpu(holding.device, hardware) == (gpu, "")
+        if holding.pod_uid in pods and holding.resource.startswith(RESOURCE)
+        if holding.device == gpu or _alias_and_gpu(holding.device, hardware) == (gpu, "")
     ]
 
 
@@ -123,6 +129,25 @@ def status_of(state: ClusterState, node: str) -> dict[str, tuple[int, int]]:
     }
 
 
+def kubectl_status(state: ClusterState, pod: Pod) -> str:
+    """Return a pod's STATUS in `kubectl get pods`, such as CrashLoopBackOff for a pod whose phase is Running."""
+    if pod.deletion_timestamp is not None and pod.phase not in ("Succeeded", "Failed"):
+        return "Terminating"
+    if pod.node_name in state.silent:  # The API server only has the kubelet's last report.
+        return pod.reason or pod.phase or "Pending"
+    processes = (state.containers.get((pod.uid, container.name)) for container in pod.containers)
+    if pod.phase == "Running" and all(process and process.phase == "running" for process in processes):
+        return "Running"  # This is by far the most common case, and every frame lists every pod.
+    init_containers = [
+        {"name": container.name, "restartPolicy": "Always" if container.restartable else None}
+        for container in pod.init_containers
+    ]
+    status = pod_status(pod, state, Recording(step=0))
+    return str(
+        pod_columns({"spec": {"initContainers": init_containers}, "status": status}, state.now)["STATUS"]
+    )
+
+
 def why_not_running(pod: Pod) -> tuple[str, str]:
     """Return the reason and the message from a pod's status, or else from its PodScheduled condition."""
     if pod.reason or pod.message:
@@ -144,7 +169,7 @@ def tables_of(state: ClusterState, show_status: bool) -> tuple[Table, ...]:
         for device in listed
     )
     pods = (
-        (pod.name, pod.phase or "Pending", pod.node_name, ": ".join(filter(None, why_not_running(pod))))
+        (pod.name, kubectl_status(state, pod), pod.node_name, ": ".join(filter(None, why_not_running(pod))))
         for pod in state.store.pods.values()
     )
     captions = (caption_of(state, message, show_status) for message in state.messages)

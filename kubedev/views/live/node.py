@@ -8,7 +8,7 @@ what they drew.
 from collections.abc import Mapping, Sequence
 from itertools import chain
 
-from kubedev.cluster._nvidia.plugin_pod import is_its_program
+from kubedev.cluster._nvidia.plugin_pod import is_its_program, is_waiting_to_restart
 from kubedev.cluster._nvidia.runtime import is_plugin_image
 from kubedev.cluster.message_log import plugin_party
 from kubedev.cluster.state import ContainerState, PluginState
@@ -93,7 +93,8 @@ def _plugins(scene: Scene, node: str) -> list[PluginState]:
 
 def _subtitle(scene: Scene, plugin: PluginState) -> str:
     if not plugin.alive:
-        return ui_text("live.stopped")
+        restarts = plugin.settings is not None and is_waiting_to_restart(scene.state, plugin.node)
+        return ui_text("live.restarting" if restarts else "live.stopped")
     count = sum(
         p.node == plugin.node and p.alive and p.settings is not None for p in scene.state.plugins.values()
     )

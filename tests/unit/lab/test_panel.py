@@ -55,6 +55,20 @@ def test_the_diagram_opens_at_the_present_and_does_not_play(cluster):
     assert whole["at"] == len(panel.frames) - 1 > 20
 
 
+def test_a_long_loop_over_advance_adds_only_a_few_frames_and_keeps_the_other_actions(cluster):
+    panel = caught_up(cluster.show())
+    before = len(panel.frames)
+    for healthy in (False, True):
+        for _ in range(100):
+            cluster.advance(10)
+        cluster.set_health("d3", healthy=healthy)
+    added = caught_up(panel).frames[before:]
+    assert len(added) < 60
+    assert [frame.clock for frame in added if frame.kind in ("health", "healthy")] == [
+        ui_text("frame.clock", now=f"{cluster.state.now - ago:g}") for ago in (1000, 0)
+    ]
+
+
 def test_stepping_back_does_not_change_what_cells_see(cluster):
     panel = caught_up(cluster.show())
     send(panel, at=3)
@@ -180,7 +194,7 @@ def test_a_click_says_what_became_of_a_plugin_without_a_pod_and_of_a_waiting_pod
     panel = cluster.show()
     assert ui_text("did.kill_plugin.no-pod") in click(panel, "kill_plugin", resource=GPU)
     assert ui_text("did.restart_kubelet") in click(panel, "restart_kubelet")
-    assert "web was created, and it is Pending" in click(panel, "apply", manifest="two-gpus")
+    assert ui_text("did.apply.pod", pod="web", status="Pending") in click(panel, "apply", manifest="two-gpus")
     assert "web is now Running" in click(panel, "start_plugin", resource=GPU, devices=4)
     assert ui_text("did.delete", pod="web") in click(panel, "delete", pod="web")
 
