@@ -5,6 +5,7 @@ A file is replaced only if its fingerprint (a hash of its content) shows that th
 
 import hashlib
 import json
+import re
 import shutil
 import sys
 import tempfile
@@ -102,6 +103,8 @@ def prepare_student_copy(folder: Path, *, mine: bool = False) -> Path:
         if mine and is_installed() and work_folder().is_dir():
             shutil.copytree(work_folder(), without_notes, ignore=ignore, dirs_exist_ok=True)
         _prepare_notebooks(without_notes, mine=mine)
+        if (course_page := without_notes / "README.md").exists():
+            course_page.write_text(_without_badges(read_file(course_page)), "utf-8", newline="\n")
         for module in sorted(without_notes.rglob("*.py")):
             if b"Lesson(" in read_bytes(module):
                 _warn("lab.module-copied", name=module.relative_to(without_notes))
@@ -141,6 +144,14 @@ def _write_for_students(document: nbformat.NotebookNode, path: Path) -> None:
         if cell.cell_type == "code":
             cell.outputs, cell.execution_count = [], None
     path.write_text(nbformat.writes(document) + "\n", "utf-8")
+
+
+def _without_badges(course_page: str) -> str:
+    """Remove the tables' column of Binder badges, because they open the default branch, which has the solutions."""
+    blocks = course_page.replace("\r\n", "\n").split("\n\n")
+    return "\n\n".join(
+        re.sub(r"(?m)(?<=\|)[^|\n]*\|$", "", block) if "| [![Open lab" in block else block for block in blocks
+    )
 
 
 def _differs(notebook: Path, text: str) -> bool:

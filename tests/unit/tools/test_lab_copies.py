@@ -11,6 +11,8 @@ import pytest
 
 from kubedev.lab.teaching.lesson import STUDENT_MARKER
 from kubedev.tools import lab_copies, notebooks, reset
+from kubedev.tools.course_outline import course
+from kubedev.tools.course_page import with_lab_tables
 from kubedev.tools.lab_copies import (
     FINGERPRINTS_FILE,
     UpdateResult,
@@ -153,6 +155,15 @@ def test_reset_only_touches_the_named_lab_and_counts_as_a_fresh_copy(packaged):
     assert [sources(folder / name)[0] for name in (FIRST, SECOND)] == ["v2", "v1"]
     release(packaged, "v3")
     assert update_copy(packaged, folder).kept == []
+
+
+def test_a_student_copy_has_the_course_page_without_binder_badges(packaged, tmp_path):
+    page, labs = (ROOT / "labs/README.md").read_text("utf-8"), course(ROOT / "labs")
+    (packaged / "README.md").write_text(
+        with_lab_tables(page, labs, "https://github.com/acme/course"), "utf-8"
+    )
+    copy = prepare_student_copy(tmp_path / "class") / "README.md"
+    assert copy.read_text("utf-8") == with_lab_tables(page, labs, "")
 
 
 def test_a_student_copy_of_the_course_has_no_instructor_material(tmp_path):

@@ -202,10 +202,12 @@ def test_a_lab_that_fails_stops_the_build(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_student_site_has_no_solutions_or_notes(tmp_path: Path) -> None:
+def test_a_student_site_has_no_solutions_or_notes(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr("kubedev.tools.site.pages.generator.repository", lambda: ADDRESS)
     lab = all_labs(packaged_labs_dir())[0]
     folder = prepare_student_copy(tmp_path / "labs")
     site = build_pages(folder, [lab.stem], tmp_path / "scratch", student=True, on_lab=print)
+    assert not [page for page in site.rglob("*.html") if "mybinder.org/v2" in page.read_text("utf-8")]
     article = (site / "labs" / f"{lab.stem}.html").read_text("utf-8")
     deck = (site / "slides" / f"{lab.stem}.html").read_text("utf-8")
     index = (site / "search" / "search_index.json").read_text("utf-8")

@@ -53,10 +53,11 @@ def build_pages(
         others.insert(0, f"labs/{_PLAYGROUND}.md")
         pages[0].meta["playground"] = f"labs/{_PLAYGROUND}.html"
     files = {"assets/colors.css": _colors_css(), "assets/compact.js": compact_script() + _COMPACT_EXPORTS}
+    binder_address = "" if student else links.address  # Binder opens the default branch, with its solutions.
     runs = run_labs([folder / f"{lab.name}.ipynb" for lab in shown], student=student)
     for lab, (notebook, deck) in zip(shown, runs, strict=True):
         article = Article(lab, notebook, links)
-        article.page.meta |= _lab_meta(lab, links.address)
+        article.page.meta |= _lab_meta(lab, binder_address)
         pages.append(article.page)
         files |= {**article.files, f"slides/{lab.name}.html": links.rewrite_deck(deck)}
         if article.has_charts:
@@ -72,7 +73,7 @@ def build_pages(
         shutil.copyfile(image, _make_parent_dirs(scratch / "docs" / name))
     extra = {
         "header": _header_links(pages, links.address),
-        "binder": _binder_url_or_empty(labs[0], links.address),
+        "binder": _binder_url_or_empty(labs[0], binder_address),
     }
     out = _run_mkdocs(scratch, {"nav": _navigation(labs, manual, others), "extra": extra})
     for page in pages:
