@@ -164,7 +164,6 @@ NONE_OF_THESE = (
     "Warning in `kubectl get events --sort-by=.lastTimestamp`, and read the log of the component that wrote it."
 )
 _ROW, _SIGN_X, _CAUSE_X = 39, 362, 742
-_SLIDE_ROW = 54
 _INSUFFICIENT = Cause(
     "`Insufficient VENDOR/gpu`", "It has many possible causes", "Run describe nodes next.", ""
 )
@@ -210,11 +209,12 @@ def _on_slides(
 ) -> AbstractContextManager[None]:
     """Give slides a narrower and taller branch, with the status above the command."""
     slide, top = Canvas(), 4 * top  # A phone shows all of these branches in one drawing.
-    command = _command(slide, 190, top + _SLIDE_ROW * (len(causes) - 1) / 2, commands, 130)
+    row = 54 if len(causes) <= 6 else _ROW
+    command = _command(slide, 190, top + row * (len(causes) - 1) / 2, commands, 130)
     box = _status(slide, command.right - 162, command.y - 40 - 9 * len(status), status)
     slide.arrow((command.cx, box.bottom), (command.cx, command.y - 2))
     for index, cause in enumerate(causes):
-        _cause(slide, command, _SIGN_X, top + _SLIDE_ROW * index, cause)
+        _cause(slide, command, _SIGN_X, top + row * index, cause)
     return replaced_on_slides(canvas, slide, " ".join(status))
 
 
@@ -266,8 +266,8 @@ def draw_chart() -> Diagram:
             if key in _ON_NODES:
                 steps += ", and if it says Insufficient VENDOR/gpu, describe nodes"
             nx.add_path(graph, ["get pods", " ".join(status), cause.title])
-            sign = cause.sign.replace("`", "")
-            rows.append((" ".join(status), steps, sign, f"{cause.title}. {cause.advice}", cause.lab))
+            seen = cause.sign.replace("`", "")
+            rows.append((" ".join(status), steps, seen, f"{cause.title}. {cause.advice}", cause.lab))
         top += _ROW * len(keys) + 7
     with canvas.aside():
         canvas.line((8, 32), (8, top + 6), (24, top + 6), color="accent", width=2, arrow=True, radius=6)
