@@ -16,10 +16,13 @@ _PACKAGES = {
 
 def install_advice(module: str) -> str:
     """Return a sentence that says how to get a module."""
-    return (
-        "To get all of kubedev's libraries, install it again without `--no-deps`. "
-        f"For only this one, run `pip install {_PACKAGES.get(module, module)}`."
-    )
+    package = _PACKAGES.get(module, module)
+    if sys.prefix == sys.base_prefix:
+        return (
+            "If you installed kubedev in a virtual environment, activate that first, as in "
+            f"`source .venv/bin/activate`. Otherwise, run `pip install {package}`."
+        )
+    return f"To get it, run `pip install {package}` in the environment {sys.prefix}."
 
 
 class MissingLibraryFinder:

@@ -81,7 +81,9 @@ def test_place_is_faster_than_a_real_scheduler(benchmark, measure, tmp_path):
     placed, ours = benchmark.pedantic(run_place, args=(tmp_path,), rounds=1)
     assert placed == pods
     if benchmark.enabled:
-        baseline = Baseline("kube-scheduler 1.34", pods / theirs)
+        baseline = Baseline(
+            "kube-scheduler 1.34, which does more work, such as calling the API server", pods / theirs
+        )
         measure("place: 2,000 pods on 1,000 nodes", pods / ours, baseline, unit="pods/s", at_least=GOAL)
 
 
