@@ -112,12 +112,11 @@ def _definition(value: Any) -> Any:
 
 def _signature(name: str, value: Any) -> str:
     """Return a signature as it is written in the source, which is shorter than what `inspect` prints."""
+    constructor = inspect.unwrap(value.__init__)  # compat may have wrapped it, to accept old keywords.
     if not inspect.isclass(value):
         definition = _definition(value)
         parameters, result = _parameters(definition), f" -> {ast.unparse(definition.returns)}"
-    elif inspect.isfunction(constructor := value.__init__) and constructor.__code__.co_filename.endswith(
-        ".py"
-    ):
+    elif inspect.isfunction(constructor) and constructor.__code__.co_filename.endswith(".py"):
         parameters, result = _parameters(_definition(constructor)), ""
     else:  # a dataclass, whose constructor is generated from its fields
         fields = [node for node in _definition(value).body if isinstance(node, ast.AnnAssign)]
