@@ -15,7 +15,7 @@ def test_the_manuals_command_sets_the_address(tmp_path):
     for name in ("README.md", "pyproject.toml"):
         shutil.copy(ROOT / name, tmp_path)
     ((program, *arguments),) = commands("publishing.md")
-    assert program == "python"
+    assert program == ".venv/bin/python"  # The README never activates this environment.
     arguments = [argument.replace("OWNER/NAME", "ada/labs") for argument in arguments]
     environment = {**os.environ, "PYTHONPATH": str(tmp_path)}
     subprocess.run([sys.executable, *arguments], cwd=tmp_path, env=environment, check=True)
@@ -24,7 +24,7 @@ def test_the_manuals_command_sets_the_address(tmp_path):
 
 
 def test_the_manual_installs_an_extra_that_exists_and_builds_the_site_as_the_workflow_does():
-    install, download, build, _ = commands("website.md")
+    _, install, download, build, _ = commands("website.md")
     extras = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["optional-dependencies"]
     assert install[-1] in {f".[{extra}]" for extra in extras}
     workflow = (ROOT / ".github" / "workflows" / "pages.yml").read_text("utf-8")
