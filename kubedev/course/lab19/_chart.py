@@ -205,10 +205,10 @@ def _cause(canvas: Canvas, source: Box, x: float, y: float, cause: Cause) -> Non
 
 
 def _on_slides(
-    canvas: Canvas, top: float, status: Sequence[str], commands: Sequence[str], causes: Sequence[Cause]
+    canvas: Canvas, status: Sequence[str], commands: Sequence[str], causes: Sequence[Cause]
 ) -> AbstractContextManager[None]:
-    """Give slides a narrower and taller branch, with the status above the command."""
-    slide, top = Canvas(), 4 * top  # A phone shows all of these branches in one drawing.
+    """Give slides and phones a narrower and taller branch, with the status above the command."""
+    slide, top = Canvas(), 100
     row = 54 if len(causes) <= 6 else _ROW
     command = _command(slide, 190, top + row * (len(causes) - 1) / 2, commands, 130)
     box = _status(slide, command.right - 162, command.y - 40 - 9 * len(status), status)
@@ -241,7 +241,7 @@ def draw_chart() -> Diagram:
         causes = [CAUSES[key] for key in keys if key not in _ON_NODES] + (
             [_INSUFFICIENT] if is_pending else []
         )
-        with canvas.part(status[0]), _on_slides(canvas, top, status, commands, causes):
+        with canvas.part(status[0]), _on_slides(canvas, status, commands, causes):
             canvas.arrow(_status(canvas, 26, middle, status).east, (206, middle))
             command = _command(canvas, 208, middle, commands)
             for key, y in ys.items():
@@ -255,7 +255,7 @@ def draw_chart() -> Diagram:
         if is_pending:
             sign, causes = ["Insufficient", "VENDOR/gpu"], [CAUSES[key] for key in _ON_NODES]
             # The whole branch is too tall for one slide.
-            with canvas.part("Insufficient"), _on_slides(canvas, y, sign, ["describe nodes"], causes):
+            with canvas.part("Insufficient"), _on_slides(canvas, sign, ["describe nodes"], causes):
                 nodes = _command(canvas, _SIGN_X - 6, y + 4.5 * _ROW, ["describe nodes"], 130)
                 for key in _ON_NODES:
                     _cause(canvas, nodes, nodes.right + 28, ys[key], CAUSES[key])
