@@ -32,7 +32,7 @@ SECONDS = 240_000  # Milliseconds. A page has to load Python on a busy machine.
 
 def built(folder: Path) -> Path:
     """Build the site with the manual's commands. Skip the test if Pyodide can't be downloaded."""
-    _install, download, build, _serve = commands("website.md")
+    *_setup, download, build, _serve = commands("website.md")
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(folder)
         patch.setenv("PATH", str(NODE.parent), prepend=os.pathsep)
