@@ -65,6 +65,11 @@ def test_the_live_diagram(lab):
     panel.svg.locator("[data-k='control/delete/trainer'] button").click()
     expect(panel.pods).to_have_count(2)
     assert_shift_enter_works(lab)
+    panel.press(ui_text("live.button.add-pod"))
+    panel.root.locator("textarea").press("Shift+Enter")  # Here, the key applies the manifest.
+    expect(panel.pods).to_have_count(3)
+    assert_shift_enter_works(lab)
+    expect(panel.notice).to_contain_text("trainer")
     panel.notice.get_by_label(WORDS["close"]).click()
     assert_shift_enter_works(lab)
 

@@ -527,6 +527,10 @@ class StageView {
     element("button", "primary", this.form).textContent = form.press;
     button(this.form, "✕", () => (this.form.hidden = true), "kd-close").ariaLabel = run.whole.words.close;
     this.form.onkeydown = (event) => {
+      if (event.key === "Enter" && event.shiftKey && event.target.matches("textarea")) {
+        event.preventDefault();
+        return this.form.requestSubmit(); // as Shift+Enter runs a cell that is being edited
+      }
       if (event.key !== "Escape") return;
       event.stopPropagation(); // JupyterLab would leave the cell
       this.form.hidden = true;
