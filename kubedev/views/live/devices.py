@@ -5,7 +5,6 @@ A pod *holds* a device if the kubelet has allocated the device to it. The `scene
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
 
 from kubedev.views.controls import Action, make_action
 from kubedev.views.drawing import spread, text_width
@@ -43,9 +42,6 @@ def draw_cards(
     centers = spread(len(devices), left, right, max_step=124)
     for device, label, x in zip(devices, _labels(devices), centers, strict=True):
         key = f"device/{node}/{resource}/{device.id}"
-        earlier = earlier_holders(scene.state, node, device.name)
-        others = [pod for pod in dict.fromkeys(earlier) if pod not in _pods([device]).split(", ")]
-        device = replace(device, holders=(*others, *device.holders))
         with scene.part(
             key, tooltip=_tooltip(device), action=_toggle_health_action(node, resource, device)
         ) as canvas:

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from kubedev.api.objects import Pod
 from kubedev.cluster._nvidia.hardware import GPUNode
-from kubedev.cluster._nvidia.plugin import RESOURCE
 from kubedev.cluster._nvidia.queries import gpu_node
 from kubedev.cluster.recorder import Recording
 from kubedev.cluster.state import ClusterState
@@ -59,35 +58,39 @@ def node_names(state: ClusterState) -> list[str]:
 
 def devices_on(state: ClusterState, node: str) -> dict[str, list[DeviceFacts]]:
     """Return the devices that a node's kubelet knows about, by resource."""
-    manager = state.kubelets[node].devices
+    manager, hardware = state.kubelets[node].devices, gpu_node(state, node)
+
+    def name_of(device: str) -> str:
+        """Return a device's short name, which stays the same when another plugin lists it under a new ID."""
+        return _alias_and_gpu(device, hardware)[0] or device
+
     holders: defaultdict[tuple[str, str], list[str]] = defaultdict(list)
     for holding in who_holds(manager):
         pod = state.store.pods.get(holding.pod_uid)
-        holders[holding.resource, holding.device].append(_holder(pod, holding.container))
+        holders[holding.resource, name_of(holding.device)].append(_holder(pod, holding.container))
     return {
         resource: [
             DeviceFacts(
                 device,
                 device in manager.healthy_devices.get(resource, ()),
-                tuple(dict.fromkeys(holders[resource, device])),
-                *_alias_and_gpu(device, gpu_node(state, node)),
+                tuple(dict.fromkeys(holders[resource, name_of(device)])),
+                *_alias_and_gpu(device, hardware),
             )
             for device in devices
         ]
         for resource, devices in sorted(manager.all_devices.items())
-        if devices
-        and resource in manager.healthy_devices  # The kubelet drops a resource whose plugin is long gone.
+        # The kubelet drops a resource five minutes after its plugin has stopped, but leaves it in `all_devices`.
+        if devices and resource in manager.healthy_devices
     }
 
 
 def earlier_holders(state: ClusterState, node: str, gpu: str) -> list[str]:
-    """Return the pods that got the whole of a GPU, such as d0, even if its plugin lists it under other IDs by now."""
+    """Return the pods that got the whole of a GPU, such as d0, before its plugin began to list parts of it."""
     hardware, pods = gpu_node(state, node), state.store.pods
     return [
         pods[holding.pod_uid].name
         for holding in who_holds(state.kubelets[node].devices)
-        if holding.pod_uid in pods and holding.resource.startswith(RESOURCE)
-        if holding.device == gpu or _alias_and_gpu(holding.device, hardware) == (gpu, "")
+        if holding.pod_uid in pods and _alias_and_gpu(holding.device, hardware) == (gpu, "")
     ]
 
 

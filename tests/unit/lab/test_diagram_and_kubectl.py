@@ -101,6 +101,7 @@ def test_a_second_plugin_gets_a_warning_and_a_held_gpu_isnt_drawn_as_free(cluste
     assert ui_text("did.start_plugin.competes", resource=GPU) in panel.get_state()["whole"]["report"]["text"]
     assert "same GPU" in caplog.text
     assert "trainer" in texts(cluster_picture(cluster.state), f"device/{NODE}/{GPU}/d0")
+    assert cluster_picture(cluster.state).tables[0].rows[0][2:] == ("d0", "Healthy", "trainer")
     caplog.clear()
     cluster.set_gpu_health(0, healthy=False)
     assert "delete its pod" in caplog.text
