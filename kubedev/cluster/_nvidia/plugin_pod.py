@@ -193,13 +193,16 @@ def current_run(state: ClusterState, node: str) -> PluginRun | None:
     )
 
 
-def is_waiting_to_restart(state: ClusterState, node: str) -> bool:
-    """Return whether the plugin's container on a node has exited, and its kubelet is going to restart it."""
+def has_plugin_pod(state: ClusterState, node: str) -> bool:
+    """Return whether the plugin has a pod on a node, even if its container is down at the moment."""
     run = state.gpu_plugins.get(node)
     pod = state.store.pods.get(run.container[0]) if run else None
-    if pod is None or pod.deletion_timestamp is not None or pod.phase != "Running":
-        return False
-    return current_run(state, node) is None
+    return pod is not None and pod.deletion_timestamp is None and pod.phase == "Running"
+
+
+def is_waiting_to_restart(state: ClusterState, node: str) -> bool:
+    """Return whether the plugin's container on a node has exited, and its kubelet is going to restart it."""
+    return has_plugin_pod(state, node) and current_run(state, node) is None
 
 
 def sync(state: ClusterState, node: str) -> ClusterState:

@@ -11,7 +11,7 @@ from typing import Any
 
 from kubedev.api.manifests import Manifests
 from kubedev.cluster._nvidia.plugin import RESOURCE
-from kubedev.cluster._nvidia.plugin_pod import current_run, is_waiting_to_restart
+from kubedev.cluster._nvidia.plugin_pod import has_plugin_pod, is_waiting_to_restart
 from kubedev.cluster.state import ClusterState, PluginState
 from kubedev.lab.run.panel_state import PanelState
 from kubedev.views.texts import ui_text
@@ -93,7 +93,7 @@ def note_on_plugin_pod(state: ClusterState, stopped: PluginState) -> str:
         return ""
     if is_waiting_to_restart(state, stopped.node):
         return ui_text("panel.plugin-restarts", resource=stopped.resource)
-    was_replaced = stopped.settings is None and current_run(state, stopped.node) is not None
+    was_replaced = stopped.settings is None and has_plugin_pod(state, stopped.node)
     return ui_text("panel.plugin-replaced", resource=stopped.resource) if was_replaced else ""
 
 

@@ -5,7 +5,7 @@ from typing import Any
 
 from kubedev.api.objects import Pod
 from kubedev.cluster._nvidia.plugin import RESOURCE
-from kubedev.cluster._nvidia.plugin_pod import current_run, is_waiting_to_restart
+from kubedev.cluster._nvidia.plugin_pod import has_plugin_pod
 from kubedev.cluster.state import ClusterState, Message
 from kubedev.views.live.captions import node_of
 from kubedev.views.live.facts import devices_on, kubectl_status
@@ -50,7 +50,6 @@ def _outcome(
     node = action.get("node") or next(iter(before.kubelets), "")
     plugin = before.plugins.get((node, action.get("resource", "")))
     backs_off = any(("reason", "CrashLoopBackOff") in message.values for message in messages)
-    has_plugin_pod = current_run(before, node) is not None or is_waiting_to_restart(before, node)
     match action["do"]:
         case "kill_plugin" | "restart_kubelet" | "advance" if "registered" in keys:
             several = action["do"] == "restart_kubelet" and keys.count("registered") > 1
@@ -61,7 +60,7 @@ def _outcome(
             return ".no-pod"
         case "start_plugin" if "registered" not in keys:
             return ".unregistered"
-        case "start_plugin" if action["resource"] == RESOURCE and has_plugin_pod:
+        case "start_plugin" if action["resource"] == RESOURCE and has_plugin_pod(before, node):
             return ".competes"
         case "start_plugin" if plugin is not None and plugin.alive:
             return ".replaced" if plugin.settings is None else ".competes"

@@ -105,3 +105,10 @@ def test_a_second_plugin_gets_a_warning_and_a_held_gpu_isnt_drawn_as_free(cluste
     caplog.clear()
     cluster.set_gpu_health(0, healthy=False)
     assert "delete its pod" in caplog.text
+
+
+def test_a_plugin_whose_daemon_set_is_gone_has_no_pod_to_delete(cluster, caplog):
+    cluster.kubectl("delete -n kube-system daemonset nvidia-device-plugin")
+    cluster.start_plugin(GPU, devices=4)
+    cluster.set_gpu_health(0, healthy=False)
+    assert "delete its pod" not in caplog.text
