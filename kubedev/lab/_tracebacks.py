@@ -111,12 +111,10 @@ def _describe(error: BaseException) -> list[str]:
             code = frame.f_code
             place = f"Line {number}" + f", in {code.co_name}" * (code.co_name != "<module>")
             lines.append(f"{place}: {linecache.getline(code.co_filename, number).strip()}")
+    notes = map(str, getattr(error, "__notes__", ()))
     if isinstance(error, KeyboardInterrupt):
-        lines.append(f"KeyboardInterrupt: {ui_text('lab.interrupted')}")
+        lines += [f"KeyboardInterrupt: {ui_text('lab.interrupted')}", *notes]
     else:
         message = error.args[0] if isinstance(error, KeyError) and error.args else error
-        lines.append(f"{type(error).__name__}: {message}")
-    lines += map(str, getattr(error, "__notes__", ()))
-    if not isinstance(error, KeyboardInterrupt):
-        lines.append(ui_text("lab.full-traceback"))
+        lines += [f"{type(error).__name__}: {message}", *notes, ui_text("lab.full-traceback")]
     return [escape_control_chars(line) for line in lines]

@@ -427,14 +427,16 @@ class Panel(Stage):
 def _shorten_long_waits(steps: Sequence[int], history: History) -> list[int]:
     """Leave out the middle of each long series of advances, because drawing thousands of frames takes minutes."""
     kept: list[int] = []
-    advances = cut = 0
+    advances = 0  # How many times in a row the clock has been advanced.
+    skip_from = 0  # The index in `kept` at which the skipped frames begin.
     for step in steps:
         messages = history[step].state.messages
         if messages and messages[-1].source == "you":
             advances = advances + 1 if messages[-1].key == "clock-advanced" else 0
-            if advances <= _MAX_DRAWN_ADVANCES + 1:
-                cut = len(kept)
-            del kept[cut:]
+            if advances == _MAX_DRAWN_ADVANCES + 1:
+                skip_from = len(kept)
+            elif advances > _MAX_DRAWN_ADVANCES:
+                del kept[skip_from:]
         kept.append(step)
     return kept
 

@@ -238,9 +238,9 @@ def draw_chart() -> Diagram:
         middle = top + _ROW * (1 if is_pending else (len(keys) - 1) / 2)
         with canvas.aside():
             canvas.line((8, 32), (8, middle), (24, middle), color="accent", width=2, arrow=True, radius=6)
-        causes = [CAUSES[key] for key in keys if key not in _ON_NODES] + (
-            [_INSUFFICIENT] if is_pending else []
-        )
+        causes = [CAUSES[key] for key in keys if key not in _ON_NODES]
+        if is_pending:
+            causes.append(_INSUFFICIENT)
         with canvas.part(status[0]), _on_slides(canvas, status, commands, causes):
             canvas.arrow(_status(canvas, 26, middle, status).east, (206, middle))
             command = _command(canvas, 208, middle, commands)

@@ -84,9 +84,8 @@ def _draw_verdicts(stories: int) -> Canvas:
 
 def _draw_difference(account: Account) -> Diagram:
     canvas, top = Canvas(width=_WIDTH), 28.0
-    canvas.keep_scale(
-        "x", _COLUMNS[1][1], _WIDTH
-    )  # Otherwise, a slide shortens the lines under the last column.
+    # Keep the last column's width on a slide, which would otherwise shorten the lines under it.
+    canvas.keep_scale("x", _COLUMNS[1][1], _WIDTH)
     for heading, x, _ in _COLUMNS:
         canvas.text(x, 12, heading, bold=True)
     for number, row in enumerate(account.rows, 1):

@@ -67,9 +67,10 @@ def explain_with_cause(turn: Turn) -> str:
             )
         return f"{reason} If `{name}` were deleted, the pod would {outcome}."
     kubelet = (empty or record).kubelet
-    for condition, pod in () if "init container" in reason else _without_init_containers(turn):
-        if _goes_well(turn, replay(record, pod=pod, kubelet=kubelet)):
-            return f"{reason} {condition}, the pod would {outcome}."
+    if "init container" not in reason:  # Don't name them twice.
+        for condition, pod in _without_init_containers(turn):
+            if _goes_well(turn, replay(record, pod=pod, kubelet=kubelet)):
+                return f"{reason} {condition}, the pod would {outcome}."
     for condition, changed in _without_obstacles(kubelet):
         if _goes_well(turn, replay(record, kubelet=changed)):
             return f"{reason} {condition}, the pod would {outcome}."
@@ -142,13 +143,14 @@ def _without_init_containers(turn: Turn) -> Iterator[tuple[str, Pod]]:
     """Yield the pod without one of its other init containers, and then without all, along with a clause for that."""
     pod = turn.record.pod
     names = tuple(init.name for init in pod.init_containers if init.name != turn.container)
-    for gone in dict.fromkeys([*((name,) for name in names[:_FEW_PODS]), names]) if names else ():
+    groups: list[tuple[str, ...]] = [(name,) for name in names[:_FEW_PODS]]
+    if len(names) > 1:
+        groups.append(names)
+    for gone in groups:
         listed = join_words([f"`{name}`" for name in gone])
         kept = tuple(init for init in pod.init_containers if init.name not in gone)
-        yield (
-            f"Without its init container{'s' * (len(gone) > 1)} {listed}",
-            replace(pod, init_containers=kept),
-        )
+        noun = "init container" if len(gone) == 1 else "init containers"
+        yield f"Without its {noun} {listed}", replace(pod, init_containers=kept)
 
 
 def _without_obstacles(kubelet: KubeletState) -> Iterator[tuple[str, KubeletState]]:

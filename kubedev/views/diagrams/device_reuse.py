@@ -144,9 +144,8 @@ def draw_device_reuse(
     if error is not None:
         _draw_error(canvas, stacks[turns[-1].name].x + 100, flow.box(stacks[turns[-1].name]).y, error)
     x, y = 0.0, max(bottom + 22, canvas.height + 18)
-    for (
-        entry
-    ) in _LEGEND:  # A slide would squeeze the flows into a corner above a legend that is one wide piece.
+    # Draw each entry separately. A slide would shrink the flows to fit above one wide legend.
+    for entry in _LEGEND:
         x = canvas.legend(x, y, [entry]).right + 22
     if flow.note:
         canvas.text(0, canvas.height + 12, flow.note, size=13, color="muted")

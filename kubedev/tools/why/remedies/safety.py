@@ -9,6 +9,7 @@ from collections.abc import Sequence
 
 from kubedev.api.names import label_value_problems, qualified_name_problems
 from kubedev.api.objects import Node, Pod
+from kubedev.kubelet.pressure.critical import SYSTEM_CRITICAL_PRIORITY
 
 __all__ = ["can_add_label", "is_tied_to_node", "kubectl_command"]
 
@@ -21,8 +22,6 @@ HARDWARE_VALUE = re.compile(
     r"|\b(arm|mig|spot|east|west|north|south|central)\b|[a-z]\d"
 )
 """Values that name hardware or a location. A letter followed by a digit is often a model, such as `h100`."""
-CRITICAL_PRIORITY = 2_000_000_000
-"""The value of the PriorityClass `system-cluster-critical`."""
 
 
 def kubectl_command(command: str, operands: Sequence[str], *flags: str) -> str:
@@ -52,7 +51,11 @@ def can_add_label(pod: Pod, node: Node, key: str, value: str) -> bool:
 
 def must_keep_running(pod: Pod) -> bool:
     """Return whether removing a pod would be pointless, or could break the cluster as removing its DNS server does."""
-    return is_tied_to_node(pod) or pod.namespace == "kube-system" or (pod.priority or 0) >= CRITICAL_PRIORITY
+    return (
+        is_tied_to_node(pod)
+        or pod.namespace == "kube-system"
+        or (pod.priority or 0) >= SYSTEM_CRITICAL_PRIORITY
+    )
 
 
 def is_tied_to_node(pod: Pod) -> bool:
