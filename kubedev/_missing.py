@@ -22,7 +22,7 @@ def install_advice(module: str) -> str:
             "If you installed kubedev in a virtual environment, activate that first, as in "
             f"`source .venv/bin/activate`. Otherwise, run `pip install {package}`."
         )
-    return f"To get it, run `pip install {package}` in the environment {sys.prefix}."
+    return f"To get it, run `pip install {package}` in the virtual environment at {sys.prefix}."
 
 
 class MissingLibraryFinder:

@@ -53,7 +53,7 @@ _SKIP_SECONDS = (10, 301)
 """How far each of the clock's buttons skips ahead. The second one goes just past Kubernetes' 5-minute timeouts."""
 
 _MAX_DRAWN_ADVANCES = 20
-"""If the clock is advanced more often than this in a row, the diagram skips to the last time."""
+"""After this many calls of `advance` in a row, the diagram skips to the last call."""
 
 _ACTIONS_WITHOUT_REWIND = ("show_node", "resume", "start_over", "back_to_live", "go_live", "reset")
 
@@ -425,7 +425,7 @@ class Panel(Stage):
 
 
 def _shorten_long_waits(steps: Sequence[int], history: History) -> list[int]:
-    """Leave out the middle of each long series of advances, because drawing thousands of frames takes minutes."""
+    """Skip most steps of a long loop over `advance`, because drawing thousands of frames takes minutes."""
     kept: list[int] = []
     advances = 0  # How many times in a row the clock has been advanced.
     skip_from = 0  # The index in `kept` at which the skipped frames begin.

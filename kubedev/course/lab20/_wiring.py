@@ -238,7 +238,7 @@ def _aligns(node: _Node, count: int, expected: str | None) -> _Test:
             is_right = actual - unavailable == wanted - unavailable
         problem = f"You returned {_code(actual)}, but the result should be {_code(wanted)}."
         if wanted is not None and not isinstance(actual, set | frozenset | None):
-            problem += f" It has to be a set, and yours has the type `{type(actual).__name__}`."
+            problem += f" Its type should be `set`, not `{type(actual).__name__}`."
         return None if is_right else f"{node.describe(count)} {problem}"
 
     return test

@@ -29,7 +29,7 @@ def suggest_fix(record: AdmissionRecord) -> str:
         return f"**A fix that works in the simulator:** {change}"
     return (
         "**No fix found.** kubedev only tries a few changes to the pod and the kubelet's settings, one at a time. "
-        "It doesn't try fewer devices, or repair a device or its plugin."
+        "It never asks for fewer devices, and it can't repair a device or a plugin."
     )
 
 

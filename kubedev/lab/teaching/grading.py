@@ -229,7 +229,7 @@ def _failed_result(name: str, exercise: Exercise, trials: list[_Trial], failure:
 
 
 def _explain(exercise: Exercise, failure: _Trial) -> str:
-    """Say how a wrong result differs from the expected one, or return "" if the two values have to show that."""
+    """Say how a wrong result differs from the expected one, or return "" if there is nothing to add to the values."""
     actual = _with_sets_like(failure.expected, failure.outcome.value)
     if difference := _find_difference(exercise, failure.expected, actual):
         return difference

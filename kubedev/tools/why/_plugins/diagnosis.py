@@ -143,7 +143,7 @@ def _describe_candidates(plugins: Sequence[Plugin], resource: str) -> str:
 def _describe_absence(dump: Dump, resource: str) -> Iterator[str]:
     yield f"A node usually gets {resource} from a device plugin, but no pod or DaemonSet in the input looks like one."
     if working := [node.name for node in dump.nodes if offers(node, resource)]:
-        yield f"Something does provide it on {abbreviate(working, 2)}, so find out what before you install a plugin."
+        yield f"However, it is available on {abbreviate(working, 2)}. Find out why before you install a plugin."
     elif not any(kind == "DaemonSet" for kind, _, _ in dump.documents):
         yield "The input has no DaemonSets at all, so the plugin may be missing only from the input."
     else:
@@ -264,7 +264,7 @@ def _diagnose_missing_pod(plugins: Sequence[Plugin], node: Node) -> Diagnosis:
     describe = kubectl_command("describe daemonset", [plugin.name], f"--namespace={plugin.namespace}")
     details: tuple[str, ...] = (f"To see its settings and events, run: {describe}",)
     if others and describe_mismatch(others[0].template, node)[1]:
-        details += (f"{others[0]} stays away too. {describe_exclusion(others[0].template, node)}",)
+        details += (f"{others[0]} doesn't run there either. {describe_exclusion(others[0].template, node)}",)
     elif reason and not describe_mismatch(plugin.template, node)[1]:
         details += (f"Check the node before you change the DaemonSet. {SECOND_PLUGIN}",)
     if not reason and plugin.reported_pods > len(plugin.pods):

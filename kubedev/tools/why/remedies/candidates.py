@@ -48,7 +48,7 @@ SPREAD_RELAXATIONS: tuple[tuple[int, str, str, str, dict[str, Any]], ...] = (
     (
         35,
         "spread preferred",
-        "Make the pod's topology spread a preference, if one failure may take down more of these pods",
+        "Make the pod's topology spread a preference, if you can afford to lose more of these pods in one failure",
         "whenUnsatisfiable: ScheduleAnyway",
         {"when_unsatisfiable": "ScheduleAnyway", "min_domains": None},
     ),
@@ -160,7 +160,7 @@ def propose_recovering_nodes(
                     cost=55,
                     kind="node ready",
                     description=f"Get node {name} ready",
-                    instructions="Leave it to whatever set the taint to remove it. Start with: "
+                    instructions="The component that added the taint should also remove it. Start with: "
                     + kubectl_command("describe node", [name]),
                     apply=edit_node(name, without_lifecycle_taints),
                 )

@@ -49,7 +49,7 @@ def explain(turn: Turn) -> str:
 
 
 def missing_plugin(turn: Turn) -> str:
-    """Return the resource over which a pod was rejected if no plugin for it was connected, or else ""."""
+    """Return the resource that caused a rejection by having no connected plugin, or "" if there is none."""
     record = turn.record
     lacking = [short.resource_name for short in record.admission.insufficient if not short.capacity]
     lacking += [decision.request.resource for decision in record.device_decisions if decision.error]
