@@ -59,7 +59,7 @@ CAUSES = {
     "plugin-missing": Cause(
         "A GPU node offers none, and has no plugin pod",
         "The DaemonSet skips that node",
-        "Check selector, taints and page 2.",
+        "See page 2 on selectors and taints.",
         "02",
     ),
     "plugin-crashing": Cause(
