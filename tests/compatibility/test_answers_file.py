@@ -77,3 +77,10 @@ def test_a_file_with_a_repair_but_no_diagnosis_is_counted(file, capsys):
     assert main(["progress", str(file.parent)]) == 0
     counts = re.findall(r"(\d+) of \d+", capsys.readouterr().out)
     assert counts[:3] == ["1", "1", "1"]  # The file has one right answer and one pass, which is a repair.
+
+
+def test_a_file_with_a_wrong_first_answer_and_no_pass_is_counted(file, capsys):
+    shutil.copyfile(RELEASED / "81f26cae" / "kubedev-answers.json", file)
+    assert main(["progress", str(file.parent)]) == 0
+    counts = re.findall(r"(\d+) of \d+", capsys.readouterr().out)
+    assert counts[:2] == ["1", "0"]  # The file has one right answer and one wrong one.
