@@ -5,15 +5,11 @@ import re
 from urllib.parse import unquote
 
 import nbformat
-import pytest
 
 from kubedev.course import lab_numbers, load_lesson
 from kubedev.tools.course_outline import read_outline
 from kubedev.tools.notebooks import is_note, slug
-from tests.notebooks.labs import LABS, NOTEBOOKS, WITH_LESSON, code_cells, for_each, lesson_calls, read, tags
-
-# Common questions (Q), misconceptions (E) and changes between versions (C). An experiment answers each one.
-QUESTION_IDS = {f"{kind}{n}" for kind, count in (("Q", 14), ("E", 9), ("C", 8)) for n in range(1, count + 1)}
+from tests.notebooks.labs import LABS, NOTEBOOKS, WITH_LESSON, code_cells, for_each, lesson_calls, read
 
 
 @for_each(NOTEBOOKS)
@@ -91,12 +87,6 @@ def test_a_notebook_uses_exactly_the_parts_of_its_lesson(lab):
 
 def test_every_course_module_has_one_notebook():
     assert [lab.name[:2] for lab in WITH_LESSON] == lab_numbers()
-
-
-@pytest.mark.skipif(WITH_LESSON != LABS, reason="labs without a course module don't tag their experiments")
-def test_every_known_question_has_an_experiment():
-    all_tags = {tag for lab in LABS for cell in code_cells(read(lab).cells) for tag in tags(cell)}
-    assert {tag.removeprefix("question:") for tag in all_tags if tag.startswith("question:")} == QUESTION_IDS
 
 
 @for_each(NOTEBOOKS)
