@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator
 
 from kubedev.api.messages import AllocateRequest, AllocateResponse, ContainerAllocateResponse
+from kubedev.deviceplugin.checks._coverage import describe_omission
 from kubedev.deviceplugin.checks.check import (
     Check,
     Finding,
@@ -81,7 +82,10 @@ def _check_allocate_again(observed: Observations) -> Finding:
 
 
 def _check_allocate_all(observed: Observations) -> Finding:
-    return _check_several_devices(observed, "all")
+    finding = _check_several_devices(observed, "all")
+    if finding.outcome == "ok" and (omission := describe_omission(observed)):
+        return warning(omission)
+    return finding
 
 
 def _check_allocate_together(observed: Observations) -> Finding:
@@ -234,17 +238,14 @@ def _check_cdi_names(observed: Observations) -> Finding:
 
 _MANAGER = "pkg/kubelet/cm/devicemanager/manager.go"
 _RUN_OPTIONS = "pkg/kubelet/cm/devicemanager/pod_devices.go: deviceRunContainerOptions"
-_ALLOCATE_ADVICE = (
-    "Return a response for every healthy device. "
-    "If Allocate returns an error, the kubelet rejects the pod with UnexpectedAdmissionError."
-)
+_ALLOCATE_ERROR = "If Allocate returns an error, the kubelet rejects the pod with UnexpectedAdmissionError."
 
 CHECKS = (
     Check(
         "allocate-one",
         "Allocate succeeds for each healthy device, requested one at a time.",
         f"{_MANAGER}: allocateContainerResources",
-        _ALLOCATE_ADVICE,
+        f"Return a response for every healthy device. {_ALLOCATE_ERROR}",
         "calls",
         _check_allocate_one,
     ),
@@ -258,9 +259,9 @@ CHECKS = (
     ),
     Check(
         "allocate-all",
-        "Allocate succeeds for all healthy devices in one container.",
+        "Allocate succeeds for all healthy devices in one container, and its response covers each of them.",
         f"{_MANAGER}: devicesToAllocate, allocateContainerResources",
-        _ALLOCATE_ADVICE,
+        f"Build the response from every ID in the request. {_ALLOCATE_ERROR}",
         "calls",
         _check_allocate_all,
     ),

@@ -46,7 +46,7 @@ class Check:
         asks: The rule that the plugin has to follow.
         source: The Kubernetes code or documentation that the rule comes from.
         advice: How to fix a failure.
-        stage: The stage of the test run after which the result is known, or `whole` for the end of the run.
+        stage: The stage of the test run that the check is about, or `whole`. A later stage can still change the result.
         judge: The function that examines the observations.
     """
 

@@ -15,9 +15,10 @@ from kubedev.deviceplugin.checks.observations import (
     KUBELET_RESTART_STAGES,
     Observations,
     ReceivedList,
+    RestartDuringFault,
     StreamEnd,
 )
-from kubedev.deviceplugin.checks.registration import NOT_REGISTERED
+from kubedev.deviceplugin.checks.registration import NOT_REGISTERED, WAIT_LONGER
 
 __all__ = ["CHECKS", "NO_CHANGE", "NO_LIST", "TOO_LARGE", "format_ids"]
 
@@ -45,7 +46,7 @@ def _check_first_list(observed: Observations) -> Finding:
             return failed(f"ListAndWatch ended without sending a list: {observed.stream_ends[0].error}")
         if observed.ended:
             return not_tested(str(observed.ended[0]))
-        return failed(f"ListAndWatch sent no list within {observed.limits.list:g} s")
+        return failed(f"ListAndWatch sent no list within {observed.limits.list:g} s. {WAIT_LONGER}")
     first = observed.listed[0]
     if not observed.devices():
         return warning("the list is empty, so the checks that need a device can't run")
@@ -168,7 +169,8 @@ def _unreported_change(observed: Observations) -> Finding | None:
             health, command = ("healthy again", "recovery") if change.recovery else ("unhealthy", "health")
             text = f"no device became {health} within {change.seconds:.0f} s of the {command} command"
             restart = observed.wait_result("restart before health")
-            return failed(f"{text}, which ran after a kubelet restart" if restart else text)
+            text += ", which ran after a kubelet restart" if restart else ""
+            return failed(f"{text}. {WAIT_LONGER}")
     return None
 
 
@@ -180,10 +182,34 @@ def _judge_health_changes(observed: Observations) -> Finding:
             f"{format_ids(list(failure.removed))} disappeared from the list instead of becoming unhealthy, "
             "so the node's capacity shrinks and hides the failure"
         )
+    if observed.restart_during_fault and (problem := _forgotten_fault(observed.restart_during_fault)):
+        return warning(problem)
     text = f"{format_ids(list(failure.changed))} became unhealthy after {failure.seconds:.1f} s"
-    if not recovery:
-        return passed(f"{text}. Use --recover-command to test its recovery too")
-    return passed(f"{text}, and recovered after {recovery[0].seconds:.1f} s")
+    if recovery:
+        text += f", and recovered after {recovery[0].seconds:.1f} s"
+    else:
+        text += ". Use --recover-command to test its recovery too"
+    if observed.restart_during_fault is None:
+        text += ". A kubelet restart during the fault couldn't be tested"
+    return passed(text)
+
+
+def _forgotten_fault(restart: RestartDuringFault) -> str:
+    """Describe what went wrong after the restart, or return "". It's no proof, because a device can recover."""
+    if not restart.listed:
+        return f"the kubelet restarted while {format_ids(list(restart.faulty))} was unhealthy, and got no device list"
+    healthy = [{device.id for device in one.devices if device.health == HEALTHY} for one in restart.listed]
+    if forgotten := [id_ for id_ in restart.faulty if id_ in healthy[-1]]:
+        return (
+            f"the plugin listed {format_ids(forgotten)} as unhealthy, but as healthy after a kubelet restart. Unless "
+            "the hardware really recovered in between, the plugin forgot the fault, and pods can get a broken device"
+        )
+    if briefly := [id_ for id_ in restart.faulty if any(id_ in ids for ids in healthy)]:
+        return (
+            f"after a kubelet restart, the plugin listed {format_ids(briefly)} as healthy before it reported the "
+            "fault again. In between, a pod can get a broken device"
+        )
+    return ""
 
 
 def _ids_that_became_unhealthy(lists: Sequence[ReceivedList]) -> list[str]:
@@ -202,7 +228,8 @@ def _unhealthy_after_restart(observed: Observations) -> Finding | None:
     if waited is None or waited.reacted:
         return None
     return failed(
-        f"no device is healthy {waited.seconds:.0f} s after the kubelet restarted, although some were before"
+        f"no device is healthy {waited.seconds:.0f} s after the kubelet restarted, although some were before. "
+        f"{WAIT_LONGER}"
     )
 
 
@@ -300,7 +327,7 @@ CHECKS = (
         "health",
         "Each update is the full list, with every device's current health spelled exactly Healthy or Unhealthy.",
         f"{_MANAGER}: genericDeviceUpdateCallback; v1beta1 constants.go: Healthy, Unhealthy",
-        "Send the full list whenever a device fails or recovers, including after a kubelet restart.",
+        "Send the full list whenever a device fails or recovers. Keep track of faults across kubelet restarts.",
         "whole",
         _check_health,
     ),

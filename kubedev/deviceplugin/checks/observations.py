@@ -14,7 +14,7 @@ A test run is divided into stages, and many observations record the stage in whi
 - `silent`: the kubelet is replaced by one that never replies to Register, and then by a normal kubelet.
 - `end`: the plugin receives SIGTERM.
 - `again`: the plugin is started again. That also happens before a stage that finds it dead or unregistered.
-- `health`: the user's --health-command makes a device fail.
+- `health`: the user's --health-command makes a device fail. Finally, the kubelet restarts while a device is faulty.
 """
 
 from collections.abc import Iterator
@@ -244,6 +244,14 @@ class HealthChange:
 
 
 @dataclass(frozen=True, slots=True)
+class RestartDuringFault:
+    """The IDs of the devices that were unhealthy when the kubelet restarted, and the lists that the new kubelet got."""
+
+    faulty: tuple[str, ...]
+    listed: tuple[ReceivedList, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class Observations:
     """Everything that was observed about one plugin.
 
@@ -266,6 +274,7 @@ class Observations:
             "". It covers messages that the other fields don't store, such as the responses during the memory check.
         untestable: Why the plugin couldn't reach the test's kubelet, if that wasn't the plugin's fault.
         health_command: Whether the user gave a command that makes a device fail.
+        restart_during_fault: The result of restarting the kubelet after that command, or None if that wasn't tested.
     """
 
     resource: str
@@ -285,6 +294,7 @@ class Observations:
     invalid_text: str = ""
     untestable: str = ""
     health_command: bool = False
+    restart_during_fault: RestartDuringFault | None = None
 
     def registration_attempts(self) -> tuple[RegistrationAttempt, ...]:
         """Return the attempts to register the resource under test."""

@@ -30,6 +30,7 @@ NOT_REGISTERED = "the plugin isn't registered"
 NO_REGISTER_CALL = "the plugin didn't try to register"
 DIAL_ERROR = "failed to dial device plugin"
 OPTIONS_ERROR = "failed to get device plugin options"
+WAIT_LONGER = "If the plugin needs more time, use --timeout"
 
 
 def _check_registers(observed: Observations) -> Finding:
@@ -46,7 +47,7 @@ def _check_registers(observed: Observations) -> Finding:
         return failed(
             f"the plugin registered {', '.join(map(repr, other_resources))} instead of {observed.resource}"
         )
-    return failed(f"the plugin didn't register within {observed.limits.register:g} s")
+    return failed(f"the plugin didn't register within {observed.limits.register:g} s. {WAIT_LONGER}")
 
 
 def _check_plugin_watcher(observed: Observations) -> Finding:

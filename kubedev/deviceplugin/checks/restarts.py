@@ -167,11 +167,26 @@ def _check_own_socket_deleted(observed: Observations) -> Finding:
         return warning(f"{exits[0]} (in a DaemonSet, it would be restarted)")
     if waited.reacted:
         return passed(f"noticed within {waited.seconds:.1f} s that its socket was deleted")
+    if rejection := _rejection(observed, "own socket"):
+        return warning(f"after its socket was deleted, {rejection}")
     text = f"the plugin didn't notice within {waited.seconds:.0f} s that its socket was deleted"
     restart = observed.wait_result("restart")
-    if restart is not None and not restart.reacted:
+    if restart is not None and not restart.reacted and not _rejection(observed, "restart"):
         return failed(f"{text}, and it didn't notice the new kubelet.sock within {restart.seconds:.0f} s")
     return warning(f"{text}. Its existing connection still works, but no new one can be made")
+
+
+def _rejection(observed: Observations, stage: str) -> str:
+    """Quote the last error that the plugin got when it tried to register during a stage, or return ""."""
+    # The resource's own attempts come last. The others matter if the plugin has changed the resource's name.
+    attempts = (*observed.registered, *observed.registration_attempts())
+    if errors := [attempt.error for attempt in attempts if attempt.stage == stage and attempt.error]:
+        return f"the plugin tried to register, but the kubelet returned an error: {errors[-1]}"
+    if observed.uses_only_plugin_watcher() and observed.watcher_errors:
+        return (
+            f"the plugin wasn't registered, and the kubelet's last error was: {observed.watcher_errors[-1]}"
+        )
+    return ""
 
 
 def _check_kubelet_restart(observed: Observations) -> Finding:
@@ -180,7 +195,7 @@ def _check_kubelet_restart(observed: Observations) -> Finding:
         return not_tested(NOT_REACHED)
     if not waited.reacted:
         text = f"the plugin didn't register with the new kubelet within {waited.seconds:.0f} s"
-        return failed(text)
+        return failed(_rejection(observed, "restart") or text)
     calls_after_restart = observed.calls_labeled("after restart")
     if calls_after_restart and (error := call_error(calls_after_restart[-1])):
         return failed(f"the plugin registered again, but then Allocate failed: {error}")
@@ -217,7 +232,7 @@ def _check_unresponsive_kubelet(observed: Observations) -> Finding:
         )
     if not waited.reacted:
         text = f"the plugin didn't register with the next kubelet within {waited.seconds:.0f} s"
-        return failed(text)
+        return failed(_rejection(observed, "silent") or text)
     if exits := [end for end in observed.ended if end.stage == "silent"]:
         return warning(f"{exits[0]} (it registered after being restarted)")
     return passed(f"registered with the next kubelet after {waited.seconds:.1f} s")
@@ -338,7 +353,8 @@ CHECKS = (
         "kubelet-restart",
         "The plugin registers again after a restarted kubelet deletes the plugin's socket and recreates kubelet.sock.",
         f"{_RESTARTS}; {_MANAGER}: CleanupPluginDirectory",
-        "Watch the socket directory. When kubelet.sock is created, listen on a new socket and then register.",
+        "Watch the socket directory. When kubelet.sock is created, listen on a new socket and then register. "
+        "If Register returns an error, fix its cause and retry.",
         "restart",
         _check_kubelet_restart,
     ),

@@ -118,22 +118,28 @@ def _require_writable(file: str | None) -> None:
 def _run_checks(
     options: argparse.Namespace, shutdown: ShutdownHandler, directories: Directories, command: list[str]
 ) -> int:
-    """Run all checks, print the results as they come in, and return the exit status."""
+    """Run all checks, print the results, and return the exit status."""
     table = (
         None
         if options.json
         else ResultTable(options.resource, is_terminal(1), lambda: shutdown.stop_requested)
     )
 
-    def on_stage(stage: str, observed: Observations) -> None:
-        if table:
-            table.add(allow_failures(run_checks(CHECKS, observed, stage), options.allow))
+    finished: list[str] = []
+
+    def on_stage(stage: str, _: Observations) -> None:
+        finished.append(stage)
 
     on_progress = table.show_progress if table else lambda _: None
     check = PluginCheck(options.resource, directories, command, limits_from(options), on_stage, on_progress)
     shutdown.set_callbacks(check.stop, check.abandon)
     try:
         observed = check.run(options.health_command or "", options.recover_command or "", options.isolate)
+    except (CannotRunError, StoppedError):
+        if table:
+            checks = tuple(one for one in CHECKS if one.stage in finished)
+            table.add(allow_failures(run_checks(checks, check.observed), options.allow))
+        raise
     finally:
         if table:
             table.clear()
@@ -146,7 +152,10 @@ def _write_reports(
     output: Sequence[str] = (),
     table: ResultTable | None = None,
 ) -> int:
-    """Write the reports that the options ask for, and return the exit status."""
+    """Write the reports that the options ask for, and return the exit status.
+
+    Any stage can change an earlier check's result, so every report and the table's rows come from these verdicts.
+    """
     verdicts, incomplete = (
         allow_failures(run_checks(CHECKS, observed), options.allow),
         why_incomplete(observed),
@@ -154,6 +163,7 @@ def _write_reports(
     if options.junit:
         Path(options.junit).write_text(as_junit(options.resource, verdicts, incomplete), encoding="utf-8")
     if table:
+        table.add(verdicts)
         table.finish(verdicts, output, incomplete)
     if options.json:
         print(as_json(options.resource, verdicts, output, incomplete))

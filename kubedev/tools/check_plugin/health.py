@@ -11,6 +11,9 @@ __all__ = ["HealthStage"]
 class HealthStage(PluginObserver):
     """The part of `PluginCheck` that runs --health-command and --recover-command."""
 
+    _health_target = ""
+    """The value of $DEVICE_ID for the commands."""
+
     def _test_health(self, health_command: str, recover_command: str) -> None:
         """Run the user's commands, and record how the device list reacts to each."""
         if not self._open_stream or self._has_exited():
@@ -19,6 +22,7 @@ class HealthStage(PluginObserver):
             return
         self._enter_stage("health")
         healthy_ids = [device.id for device in self._healthy_devices()]
+        self._health_target = healthy_ids[0]
 
         def failed_devices() -> tuple[tuple[str, ...], tuple[str, ...]]:
             """Return the IDs of the devices that became unhealthy, and of those that the plugin stopped listing.
@@ -34,7 +38,7 @@ class HealthStage(PluginObserver):
                         return changed, removed
             return (), ()
 
-        self._run_command("--health-command", health_command, healthy_ids[0])
+        self._run_command("--health-command", health_command, self._health_target)
         waited = self._wait(lambda: any(failed_devices()) or self._has_exited(), self._limits.health)
         changed, removed = failed_devices()
         self._record(health_changes=HealthChange(False, waited.seconds, changed, removed))
@@ -45,7 +49,7 @@ class HealthStage(PluginObserver):
             return tuple(device.id for device in self._healthy_devices() if device.id in (*changed, *removed))
 
         # Always run the recovery command, because the device may have failed even if the plugin didn't report it.
-        self._run_command("--recover-command", recover_command, healthy_ids[0])
+        self._run_command("--recover-command", recover_command, self._health_target)
         if changed or removed:
             waited = self._wait(lambda: bool(recovered_devices()) or self._has_exited(), self._limits.health)
             self._record(health_changes=HealthChange(True, waited.seconds, recovered_devices()))

@@ -52,7 +52,9 @@ def why_incomplete(observed: Observations) -> str:
         return observed.untestable
     if observed.listed and not observed.calls_labeled("one"):
         return (
-            "the plugin listed no healthy device, so Allocate wasn't tested. Give it a real or fake device."
+            f"the plugin listed no healthy device within {observed.limits.list / 4:g} s of its first list, so Allocate "
+            "wasn't tested. Give it a real or fake device. If its devices take longer to appear, use --timeout with "
+            "at least four times the seconds that they need."
         )
     return "no device was allocated, so most of the plugin wasn't tested."
 
@@ -133,7 +135,7 @@ def _label(verdict: Verdict) -> str:
 
 
 class ResultTable:
-    """Prints each result as soon as it is known.
+    """Prints the results and their summary.
 
     If `terminal` is true, the table also uses colors and shows the current step. `stopping` returns True once the user
     has asked the command to exit.

@@ -14,7 +14,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 
-from kubedev.api.messages import AllocateRequest, Answer, Call, RpcError
+from kubedev.api.messages import HEALTHY, AllocateRequest, Answer, Call, RpcError
 from kubedev.core.registration import DIAL_TIMEOUT
 from kubedev.deviceplugin.checks.calls import (
     CallGenerator,
@@ -29,12 +29,14 @@ from kubedev.deviceplugin.checks.observations import (
     CallResult,
     MemorySize,
     Observations,
+    RestartDuringFault,
     WaitResult,
 )
 from kubedev.deviceplugin.checks.registration import DIAL_ERROR
 from kubedev.deviceplugin.checks.restarts import SLOW_EXIT_SECONDS
 from kubedev.tools.check_plugin.health import HealthStage
 from kubedev.tools.check_plugin.namespace import KUBELET_ROOT
+from kubedev.tools.check_plugin.observer import CannotRunError
 from kubedev.tools.check_plugin.process_memory import listener_pid, resident_bytes
 from kubedev.wire.rpc.client import PluginClient
 from kubedev.wire.socket_dir import KUBELET_SOCKET, is_listening, is_socket
@@ -73,12 +75,17 @@ class PluginCheck(HealthStage):
                 self._test_unresponsive_kubelet,
                 survived_restart and not self.observed.uses_only_plugin_watcher(),
             )
+            if usable and not self.observed.calls_labeled("one") and self._healthy_devices():
+                # The devices appeared too late for the first attempt.
+                self._run_stage("calls", self._test_calls, self._ensure_registered())
             self._run_stage("end", self._test_shutdown, usable)
             # The health stage comes last because the devices may never recover.
             if usable and health_command:
                 if survived_restart:
                     self._restart_kubelet_before_health()
                 self._test_health(health_command, recover_command)
+                if survived_restart:
+                    self._test_restart_during_fault(health_command, recover_command)
         finally:
             if self._supervisor:
                 self._supervisor.close()
@@ -199,6 +206,40 @@ class PluginCheck(HealthStage):
             if any(end.stream == self._stream_count for end in self.observed.stream_ends):
                 self._wait_for_registration(self._limits.renamed)
         self._ensure_registered()
+
+    def _test_restart_during_fault(self, health_command: str, recover_command: str) -> None:
+        """Restart the kubelet while a device is unhealthy, and record the lists that the new kubelet gets.
+
+        The restart could hide a plugin's failure to report a recovery, so a device that has recovered is made to fail
+        a second time. Nothing else is recorded, because the other checks assume working hardware.
+        """
+        before = self.observed
+        if not before.health_changes or not all(change.changed for change in before.health_changes):
+            return
+        failed_ids = before.health_changes[0].changed
+        if recover_command:
+            failed_ids = tuple(device.id for device in self._healthy_devices())
+            try:
+                self._run_command("--health-command", health_command, self._health_target)
+            except CannotRunError:  # The command only works once.
+                return
+
+        def faulty() -> tuple[str, ...]:
+            return tuple(one.id for one in self._devices() if one.id in failed_ids and one.health != HEALTHY)
+
+        result = None
+        if recover_command:
+            self._wait(lambda: bool(faulty()) or self._has_exited(), self._limits.health)
+        if (ids := faulty()) and not self._has_exited():
+            streams_before = self._stream_count
+            self._restart_kubelet_before_health()
+            self._wait(lambda: set(ids) <= set(faulty()), self._limits.list / 4)
+            result = RestartDuringFault(
+                ids, tuple(one for one in self.observed.listed if one.stream > streams_before)
+            )
+        if recover_command:
+            self._run_command("--recover-command", recover_command, self._health_target)
+        self.observed = replace(before, restart_during_fault=result)
 
     def _allocate_after_restart(self, had_healthy: bool) -> None:
         """Wait for healthy devices if there were any before the restart, and allocate one."""
@@ -356,6 +397,8 @@ class PluginCheck(HealthStage):
                 self._limits.renamed,
                 restart=True,
             )
+        else:
+            self._finish_registrations()
 
     def _finish_registrations(self) -> None:
         """Wait for the registrations in progress, because the kubelet may still be connecting to the plugin."""
@@ -368,6 +411,9 @@ class PluginCheck(HealthStage):
         """Wait until the plugin has registered and sent a device list. Restart the plugin if it has exited."""
         streams_before = self._stream_count
         waited = self._wait(lambda: self._stream_count > streams_before, seconds, restart=True)
+        if not waited.reacted:  # A Register call may be about to return its error.
+            self._finish_registrations()
+            waited = replace(waited, reacted=self._stream_count > streams_before)
         if waited.reacted:
             self._wait(lambda: self._has_list(), self._limits.list)
         return waited
