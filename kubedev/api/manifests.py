@@ -27,7 +27,7 @@ from kubedev.api.parsing.decode_object import (
     object_notes,
     read_custom_workload,
 )
-from kubedev.api.parsing.kinds import Object, Values, is_dra_api_version, known_type, name_of
+from kubedev.api.parsing.kinds import Object, Values, is_dra_api_version, known_type, name_of, version_hint
 from kubedev.api.parsing.limits import MAX_MANIFEST_BYTES, InputError, check_pod_count, check_size
 from kubedev.api.parsing.pasted_text import Remarks
 from kubedev.api.parsing.reader import objects_in, read_documents
@@ -307,7 +307,8 @@ class Loader:
                     f"{where}: {kind} was skipped, because it is a configuration file for {reader}, not an API object"
                 )
             elif gate_is_off:
-                self._remarks.note(f"{where}: {subject} was skipped, because {DRA_IS_OFF}")
+                hint = version_hint(version, kind, self._gates)
+                self._remarks.note(f"{where}: {subject} was skipped, because {DRA_IS_OFF}. {hint}")
 
     def _with_name_and_namespace(self, values: Values) -> Values:
         metadata = Fields.of(values).child("metadata")

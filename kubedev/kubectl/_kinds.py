@@ -1,8 +1,17 @@
 """Tell a misspelled kind from one that kubedev doesn't simulate, and build the errors that name an object's kind."""
 
+from collections.abc import Collection
 from difflib import get_close_matches
 
-from kubedev.api.parsing.kinds import BUILT_IN_GROUPS, VERSIONS, name_of
+from kubedev.api.parsing.kinds import (
+    BUILT_IN_GROUPS,
+    TYPES,
+    VERSIONS,
+    is_dra_api_version,
+    name_of,
+    version_hint,
+)
+from kubedev.api.versions import resource_api_versions
 from kubedev.kubectl.errors import KubectlError
 from kubedev.kubectl.objects.values import Json, dig
 
@@ -17,7 +26,7 @@ ALL_VERSIONS = {**VERSIONS, **OTHER_KINDS}
 KINDS_BY_LOWERCASE = {kind.lower(): kind for kind in ALL_VERSIONS}
 
 
-def check_kind_exists(source: str, document: Json) -> None:
+def check_kind_exists(source: str, document: Json, gates: Collection[str]) -> None:
     """Reject a misspelled kind or API group. Any kind in a group with a dot in its name may be a custom resource."""
     kind, version = document["kind"], document["apiVersion"]
     group = version.rpartition("/")[0]
@@ -28,10 +37,18 @@ def check_kind_exists(source: str, document: Json) -> None:
     intended = [
         KINDS_BY_LOWERCASE[name] for name in get_close_matches(kind.lower(), KINDS_BY_LOWERCASE, 1, 0.8)
     ]
-    hint = "".join(f"Write apiVersion: {ALL_VERSIONS[name]} and kind: {name}" for name in intended)
-    if kind.lower() in KINDS_BY_LOWERCASE and ALL_VERSIONS[intended[0]] == version:
+    if not intended:
+        raise no_such_kind(source, document, "")
+    name = intended[0]
+    if kind.lower() == name.lower() and (ALL_VERSIONS[name] == version or (version, name) in TYPES):
         problem = f'no kind "{kind}" is registered for version "{version}"'
-        raise bad_request(source, document, problem, f"Write kind: {intended[0]}")
+        raise bad_request(source, document, problem, f"Write kind: {name}")
+    hint = f"Write apiVersion: {ALL_VERSIONS[name]} and kind: {name}"
+    if is_dra_api_version(ALL_VERSIONS[name]):
+        hints = [] if kind == name else [f"Write kind: {name}"]
+        if version not in [f"resource.k8s.io/{served}" for served in resource_api_versions(gates)]:
+            hints.append(version_hint(version, name, gates))
+        hint = ". ".join(hints)
     raise no_such_kind(source, document, hint)
 
 

@@ -120,11 +120,17 @@ def missing_reference_notes(client: Client, document: Json) -> Iterator[str]:
             "Kubernetes deletes an object whose owner is missing, so remove its metadata.ownerReferences."
         )
     specs = ("spec", "spec.template.spec", "spec.jobTemplate.spec.template.spec")
-    for path in specs if kind not in ("DaemonSet", "ResourceSlice") else ():
-        if (node := dig(document, f"{path}.nodeName")) and node not in client.state.store.nodes:
+    result = (
+        "Such a DaemonSet gets no pods"
+        if kind == "DaemonSet"
+        else "Kubernetes deletes a pod on a missing node after about a minute"
+    )
+    for path in specs:
+        node = dig(document, f"{path}.nodeName")
+        if node and node not in client.state.store.nodes and kind != "ResourceSlice":
             yield (
-                f'{subject} names the node "{node}", which this kubedev cluster doesn\'t have. Kubernetes deletes '
-                f"a pod on a missing node after about a minute, so remove {path}.nodeName."
+                f'{subject} names the node "{node}", which this kubedev cluster doesn\'t have. '
+                f"{result}, so remove {path}.nodeName."
             )
 
 

@@ -28,9 +28,9 @@ def ignored_warnings(ignored: Iterable[Ignored], skipped: Sequence[Json] = ()) -
             by_note.setdefault(note, []).append(what)
     notes = list(by_note)
     in_full = notes if len(notes) == MAX_NOTES + 1 else notes[:MAX_NOTES]
-    yield from (f"kubedev ignores {_listed(by_note[note], 3)}. {note}" for note in in_full)
+    yield from (f"kubedev ignores {listed(by_note[note], 3)}. {note}" for note in in_full)
     if others := [by_note[note][0] for note in notes[len(in_full) :]]:
-        yield f"kubedev also ignores {_listed(others, len(NOTES))}, which a real cluster acts on."
+        yield f"kubedev also ignores {listed(others, len(NOTES))}, which a real cluster acts on."
 
 
 def skipped_warning(skipped: Sequence[Json]) -> str:
@@ -45,8 +45,8 @@ def skipped_warning(skipped: Sequence[Json]) -> str:
     if len(skipped) == 1:
         return f'The {kinds[0]} "{name_of(skipped[0])}" was skipped, because kubedev doesn\'t simulate this kind.'
     names = [f'{kind} "{name_of(one)}"' for kind, one in zip(kinds, skipped, strict=True)]
-    listed = _listed(names if len(names) <= 3 else list(dict.fromkeys(kinds)), 10)
-    return f"{len(skipped)} objects were skipped, because kubedev doesn't simulate their kinds: {listed}."
+    summary = listed(names if len(names) <= 3 else list(dict.fromkeys(kinds)), 10)
+    return f"{len(skipped)} objects were skipped, because kubedev doesn't simulate their kinds: {summary}."
 
 
 def duplicate_key_warnings(source: str, errors: Iterable[YAMLError]) -> Iterator[str]:
@@ -57,7 +57,7 @@ def duplicate_key_warnings(source: str, errors: Iterable[YAMLError]) -> Iterator
         if isinstance(error, DuplicateKeyError)
     )
     if keys:
-        yield f"{source} repeats {_listed(list(keys), 3)}. Like real kubectl, kubedev only uses a key's last value."
+        yield f"{source} repeats {listed(list(keys), 3)}. Like real kubectl, kubedev only uses a key's last value."
 
 
 def merged_notes(notes: Iterable[tuple[str, str]]) -> Iterator[str]:
@@ -69,6 +69,7 @@ def merged_notes(notes: Iterable[tuple[str, str]]) -> Iterator[str]:
         yield f"{first.removesuffix('.')}. The same goes for {len(others)} more." if others else first
 
 
-def _listed(names: Sequence[str], limit: int) -> str:
+def listed(names: Sequence[str], limit: int) -> str:
+    """Join names as in "a, b and 2 more"."""
     shown = [*names[:limit], f"{len(names) - limit} more"] if len(names) > limit else list(names)
     return " and ".join(filter(None, (", ".join(shown[:-1]), shown[-1])))

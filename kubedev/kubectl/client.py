@@ -66,6 +66,11 @@ class Client:
             CLAIMS_GATE in kubelet.config.all_switches for kubelet in kubelets
         )
 
+    @property
+    def gates(self) -> frozenset[str]:
+        """The API server's feature gates, including DynamicResourceAllocation if a kubelet has it on."""
+        return self.state.gates | {CLAIMS_GATE} if self.dra_enabled else self.state.gates
+
     @cached_property
     def _objects(self) -> dict[str, dict[tuple[str, str], Object]]:
         """Every object, by kind and then by (namespace, name)."""
@@ -130,7 +135,8 @@ class Client:
         if resource.group == "resource.k8s.io" and not self.dra_enabled:
             raise KubectlError(
                 f'error: the server doesn\'t have a resource type "{resource.plural}"',
-                f"The {CLAIMS_GATE} feature gate is off in this cluster, as it is by default before Kubernetes 1.34.",
+                f"The {CLAIMS_GATE} feature gate is off in this cluster, as it is by default before Kubernetes 1.34. "
+                'To turn it on, create the cluster with Cluster(version="1.34").',
             )
 
 

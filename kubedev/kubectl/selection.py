@@ -187,7 +187,7 @@ def _select_from_files(client: Client, arguments: Arguments, stdin: str) -> Sele
             except ValueError as error:
                 raise KubectlError(f"error: {error}") from None
             if object_type is None:
-                check_kind_exists(file.source, document)
+                check_kind_exists(file.source, document, client.gates)
                 selection.skipped.append(document)
                 continue
             resource = BY_KIND[document["kind"]]

@@ -450,6 +450,30 @@ class StopsWatchingHealth(WatchesHealth):
         return plugin.list_and_watch(self, request, context)
 
 
+class ForgetsFaults(WatchesHealth):
+    """Only reports the failures that happen after a kubelet has connected."""
+
+    known: frozenset[str] = frozenset()
+
+    def devices(self):
+        return [self.device(each.ID) if each.ID in self.known else each for each in super().devices()]
+
+    def list_and_watch(self, request, context):
+        self.known = frozenset(os.listdir(os.environ["FAULTS"]))
+        return super().list_and_watch(request, context)
+
+
+class RepeatsDevicesAfterRestart(Plugin):
+    streams = 0
+
+    def devices(self):
+        return super().devices() * min(self.streams, 2)
+
+    def list_and_watch(self, request, context):
+        self.streams += 1
+        return super().list_and_watch(request, context)
+
+
 class DropsFailedDevices(WatchesHealth):
     def devices(self):
         return [each for each in super().devices() if each.health == "Healthy"]

@@ -301,7 +301,26 @@ def test_a_failure_must_be_reported_in_a_full_list_after_a_kubelet_restart(
     assert with_outcome(verdicts, "broken").keys() <= {"health"}
 
 
+@pytest.mark.slow
+def test_a_forgotten_fault_is_a_warning_and_the_device_is_repaired_afterward(tmp_path, monkeypatch):
+    monkeypatch.setenv("FAULTS", str(tmp_path))
+    commands = {"health_command": 'touch "$FAULTS/$DEVICE_ID"', "recover_command": 'rm "$FAULTS/$DEVICE_ID"'}
+    verdicts = verdicts_for(fake_plugins.ForgetsFaults, replace(QUICK, list=8, allocations=0), **commands)
+    assert verdicts["health"].outcome == "warning"
+    assert with_outcome(verdicts, "broken") == {}
+    assert not list(tmp_path.iterdir())
+
+
 # The command
+
+
+@pytest.mark.slow
+def test_the_rows_agree_with_the_summary_when_a_restart_reveals_a_fault(scratch: Path) -> None:
+    ran = check(scratch, "--allocations", "0", "--", *PLUGIN, "{dir}", "RepeatsDevicesAfterRestart")
+    rows = re.findall(r"^\S (not \w+|\w+) +(\S+) ", ran.stdout, re.M)
+    assert sorted(key for _, key in rows) == sorted(one.key for one in CHECKS)
+    assert [key for label, key in rows if label == "failed"] == ["device-ids"]
+    assert (ran.returncode, " 1 failed" in ran.stdout) == (1, True)
 
 
 @pytest.mark.parametrize(

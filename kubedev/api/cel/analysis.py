@@ -1,15 +1,16 @@
 """Analyze a CEL (Common Expression Language) expression without evaluating it.
 
-This module finds three things:
+This module finds:
 
 - The expression's *depth*, which is how deeply it is nested.
 - Its *cost*, which is Kubernetes' estimate of how much work it takes to evaluate.
 - Its *unmodeled* parts, which are the features that Kubernetes supports but kubedev doesn't.
+- The attributes, capacities and drivers that it names.
 
 A `node` here is a node of the expression's syntax tree.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 
 from kubedev.api.cel.lexer import UnmodeledError
@@ -80,6 +81,43 @@ def unmodeled_parts(node: Expression) -> Iterator[str]:
             yield str(error)
     for child in _children(node):
         yield from unmodeled_parts(child)
+
+
+def device_properties(
+    node: Expression, variables: Mapping[str, tuple[str, ...]] | None = None
+) -> Iterator[tuple[str, str, str]]:
+    """Yield ("attributes" or "capacity", domain, name) for each property that an expression reads by its name."""
+    variables = variables or {}
+    match _path_of(node, variables):
+        case ("device", "attributes" | "capacity" as group, domain, name):
+            yield group, domain, name
+    for child in _children(node):
+        if isinstance(node, Bind) and child is node.body:
+            yield from device_properties(child, {**variables, node.name: _path_of(node.value, variables)})
+        else:
+            yield from device_properties(child, variables)
+
+
+def _path_of(node: Expression, variables: Mapping[str, tuple[str, ...]]) -> tuple[str, ...]:
+    """Return the keys in a chain of lookups such as `a.b["c"]`. `variables` has those of each `cel.bind`."""
+    match node:
+        case Ident():
+            return variables.get(node.name, (node.name,))
+        case Select():
+            return (*_path_of(node.operand, variables), node.field)
+        case Call(function="_[_]" | "_[?_]", args=(operand, Literal(value=str(key)))):
+            return (*_path_of(operand, variables), key)
+    return ("",)
+
+
+def compared_drivers(node: Expression) -> Iterator[str]:
+    """Yield each name in a comparison such as `device.driver == "gpu.example.com"`."""
+    if isinstance(node, Call) and node.function == "_==_":
+        for first, second in (node.args, node.args[::-1]):
+            if _path_of(first, {}) == ("device", "driver") and isinstance(second, Literal):
+                yield str(second.value)
+    for child in _children(node):
+        yield from compared_drivers(child)
 
 
 def depth_of(node: Expression) -> int:

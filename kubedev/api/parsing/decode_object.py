@@ -16,7 +16,7 @@ from kubedev.api.field_errors import Problem
 from kubedev.api.field_reader import FieldError, Fields
 from kubedev.api.objects import Node, Pod
 from kubedev.api.parsing.custom_workloads import pod_groups
-from kubedev.api.parsing.kinds import Object, Values, name_of
+from kubedev.api.parsing.kinds import TYPES, Object, Values, name_of
 from kubedev.api.parsing.limits import check_pod_count
 from kubedev.api.parsing.unknown_fields import FIELDS, unknown_fields
 from kubedev.api.parsing.workload_fields import unknown_workload_fields
@@ -32,9 +32,15 @@ from kubedev.api.types._workload_settings import (
 from kubedev.api.types.cluster_objects import Namespace, Workload
 from kubedev.api.types.resource_claims import DeviceObject
 from kubedev.api.types.storage import StorageObject
-from kubedev.api.types.workloads import pod_from_template, pods_of, validate_workload, volume_claims_of
+from kubedev.api.types.workloads import (
+    pod_from_template,
+    pods_of,
+    validate_workload,
+    volume_claims_of,
+    workload_spec,
+)
 from kubedev.api.validators.pods_and_nodes import metadata_problems, validate_node, validate_pod
-from kubedev.api.validators.resource_admission import dra_object_notes
+from kubedev.api.validators.resource_admission import dra_object_notes, implicit_resource_notes
 from kubedev.api.validators.resource_claims import default_device_object, validate_device_object
 from kubedev.api.validators.storage import default_storage, validate_storage
 from kubedev.api.versions import POD_LEVEL_RESOURCES
@@ -176,17 +182,18 @@ def _rejecting_wrong_types(values: Values) -> Iterator[None]:
 def object_notes(values: Values, dra_enabled: bool, gates: Collection[str] = ()) -> Iterator[str]:
     """Yield notes that tell the user what kubedev assumed about an object, and which of its fields kubedev ignores."""
     spec, subject = Fields.of(values).child("spec"), f"{values['kind']} {name_of(values)}"
-    if values["kind"] == "Pod" and spec.has("resourceClaims") and not dra_enabled:
+    pod = _pod_spec(values)
+    if pod.has("resourceClaims") and not dra_enabled:
         yield f"{subject} has resourceClaims, which are ignored because {DRA_IS_OFF}"
     yield from assumption_notes(values, gates)
-    account = spec.text("serviceAccountName") or spec.text("serviceAccount")
-    if values["kind"] == "Pod" and account not in ("", "default"):
+    account = pod.text("serviceAccountName") or pod.text("serviceAccount")
+    if account not in ("", "default"):
         yield f"{subject} uses the service account {account}, but kubedev doesn't check that it exists"
-    if values["kind"] == "Pod" and spec.has("resources") and POD_LEVEL_RESOURCES not in gates:
+    if pod.has("resources") and POD_LEVEL_RESOURCES not in gates:
         yield f"{subject} has pod-level resources, which are ignored before Kubernetes 1.34"
-    if values["kind"] == "Pod" and spec.has("hostnameOverride"):
+    if pod.has("hostnameOverride"):
         yield f"{subject} has a hostnameOverride, which kubedev ignores"
-    if values["kind"] == "Pod" and _has_restart_rules(spec):
+    if _has_restart_rules(pod):
         yield f"{subject} has a container with its own restart policy or rules, which kubedev ignores"
     if is_controlled(values["kind"], gates):
         yield from (
@@ -199,7 +206,7 @@ def object_notes(values: Values, dra_enabled: bool, gates: Collection[str] = ())
 
 
 def assumption_notes(values: Values, gates: Collection[str]) -> Iterator[str]:
-    """Yield the notes that aren't about pods or workloads. For those, kubectl has `api._field_support`."""
+    """Yield the notes that kubectl prints too. For ignored fields, it has `api._field_support` instead."""
     status, subject = Fields.of(values).child("status"), f"{values['kind']} {name_of(values)}"
     if values["kind"] == "Node" and not status.has("allocatable"):
         if status.has("capacity"):
@@ -207,11 +214,24 @@ def assumption_notes(values: Values, gates: Collection[str]) -> Iterator[str]:
         else:
             yield f"{subject} has neither capacity nor allocatable, so no pod fits until its kubelet reports them"
     yield from dra_object_notes(values, gates)
+    if values["kind"] != "Pod":
+        yield from implicit_resource_notes(subject, _pod_spec(values))
     if values["kind"] == "PodDisruptionBudget" and not status.has("disruptionsAllowed"):
         reader = "kubedev's preemption" if CONTROLLERS in gates else "kubedev"  # kubectl computes the status.
         yield f"{subject} has no status.disruptionsAllowed, so {reader} assumes that it allows no disruptions"
+    if values["kind"] == "StatefulSet":
+        for claim in Fields.of(values).child("spec").children("volumeClaimTemplates"):
+            if not name_of(claim.values):
+                yield f"{subject} needs a name in {claim.path}.metadata, or a real cluster can't create its pods"
     if values["kind"] == "ResourceQuota":
         yield from quota_notes(ResourceQuota.parse(values))
+
+
+def _pod_spec(values: Values) -> Fields:
+    """Return the spec of a pod, or of a workload's pod template. For other kinds, the result is empty."""
+    if TYPES.get((values["apiVersion"], values["kind"])) is Workload:
+        return workload_spec(Workload.parse(values)).child("template").child("spec")
+    return Fields.of(values if values["kind"] == "Pod" else {}).child("spec")
 
 
 def _has_restart_rules(spec: Fields) -> bool:

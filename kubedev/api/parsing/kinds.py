@@ -11,7 +11,7 @@ from kubedev.api.types._workload_settings import CONTROLLERS
 from kubedev.api.types.admission_policies import LimitRange, RuntimeClass
 from kubedev.api.types.cluster_objects import Namespace, PodDisruptionBudget, PriorityClass, Service, Workload
 from kubedev.api.types.resource_claims import DeviceClass, DeviceObject, ResourceClaim, ResourceClaimTemplate
-from kubedev.api.types.resource_slices import API_VERSIONS, ResourceSlice
+from kubedev.api.types.resource_slices import API_VERSIONS, V1, V1BETA2, ResourceSlice
 from kubedev.api.types.storage import (
     CSIDriver,
     CSINode,
@@ -22,8 +22,12 @@ from kubedev.api.types.storage import (
     StorageObject,
     VolumeAttachment,
 )
-from kubedev.api.versions import VERSIONS as KUBERNETES_VERSIONS
-from kubedev.api.versions import resource_api_versions
+from kubedev.api.versions import (
+    DRA_V1,
+    DYNAMIC_RESOURCE_ALLOCATION,
+    first_version_with,
+    resource_api_versions,
+)
 
 __all__ = [
     "TYPES",
@@ -55,6 +59,10 @@ Object = (
     | DeviceObject
 )
 DRA_API_VERSION = "resource.k8s.io/v1beta1"
+WITH_DRA = (
+    'Kubernetes {0}: Cluster(version="{0}") in Python, --kubernetes-version {0} on the command line'
+).format(first_version_with(DRA_V1))
+"""How to get a cluster that has DRA on and serves each of `API_VERSIONS`."""
 TYPES: dict[tuple[str, str], type[Object]] = {
     ("v1", "Pod"): Pod,
     ("v1", "Node"): Node,
@@ -127,15 +135,29 @@ def served_version(kind: str, gates: Collection[str] = ()) -> str:
 
 
 def version_hint(version: str, kind: str, gates: Collection[str]) -> str:
-    """Return advice for an apiVersion that the cluster doesn't serve."""
-    hint = f"Write apiVersion: {served_version(kind, gates)}"
-    for newer in KUBERNETES_VERSIONS.values() if is_dra_api_version(version) else ():
-        if version.partition("/")[2] in resource_api_versions(newer.gates):
-            return (
-                f'{hint}, or use Kubernetes {newer}: Cluster(version="{newer}") in Python, '
-                f"--kubernetes-version {newer} on the command line"
-            )
-    return hint
+    """Return advice for an apiVersion that the cluster doesn't serve, with every change that the object needs."""
+    served = served_version(kind, gates)
+    if not is_dra_api_version(served) and (kind in VERSIONS or not is_dra_api_version(version)):
+        return f"Write apiVersion: {served}"
+    if DYNAMIC_RESOURCE_ALLOCATION not in gates:
+        edit = (
+            ""
+            if version in API_VERSIONS
+            else f". Also write apiVersion: {V1}{_layout_hint(version, V1, kind)}"
+        )
+        return f"Use {WITH_DRA}{edit}"
+    hint = f"Write apiVersion: {served}{_layout_hint(version, served, kind)}"
+    return f"{hint}, or use {WITH_DRA}" if version in API_VERSIONS else hint
+
+
+def _layout_hint(old: str, new: str, kind: str) -> str:
+    """Return what else has to change when a DRA object moves to another apiVersion. The alphas are like v1beta1."""
+    was_flat, is_flat = (one not in (V1BETA2, V1) for one in (old, new))
+    if not is_dra_api_version(old) or was_flat == is_flat or kind == "DeviceClass":
+        return ""
+    if kind == "ResourceSlice":
+        return f" and move each device's properties {'under' if is_flat else 'out of'} `basic`"
+    return f" and move each request's fields, except its name, {'out of' if is_flat else 'under'} `exactly`"
 
 
 def known_type(
@@ -164,7 +186,8 @@ def known_type(
     if served and gates is not None and is_dra_api_version(version):
         served = version.partition("/")[2] in resource_api_versions(gates)
     if not served and kind in VERSIONS and is_built_in_group:
-        hint = version_hint(version, kind, gates or ())
+        enabled = {*(gates or ()), DYNAMIC_RESOURCE_ALLOCATION} if dra_enabled else gates or ()
+        hint = version_hint(version, kind, enabled)
         raise ValueError(f'no matches for kind "{kind}" in version "{version}". {hint}')
     return TYPES.get((version, kind))
 

@@ -80,7 +80,7 @@ def validate_workload(
     elif workload.selector and not workload.selector.match_labels.items() <= pod.labels.items():
         detail = "`selector` does not match template `labels`"
         problems.append(invalid(f"{path}.metadata.labels", dict(pod.labels), detail))
-    for problem in validate_pod(pod):
+    for problem in validate_pod(replace(pod, name=workload.name)):
         is_workload_field = problem.field.startswith(("metadata.name", "metadata.namespace"))
         problems.append(problem if is_workload_field else replace(problem, field=f"{path}.{problem.field}"))
     allowed = JOB_POLICIES if workload.kind in ("Job", "CronJob") else LONG_RUNNING_POLICIES

@@ -46,7 +46,9 @@ def dra_object_notes(values: Mapping[str, Any], gates: Collection[str] = ()) -> 
     For a pod, yield a note for each use of DRA that kubedev doesn't model.
     """
     if values["kind"] == "Pod":
-        yield from _implicit_resource_notes(Fields.of(values))
+        metadata = Fields.of(values).child("metadata")
+        subject = f"Pod {metadata.text('name') or metadata.text('generateName')}"
+        yield from implicit_resource_notes(subject, Fields.of(values).child("spec"))
     if values["kind"] not in _KINDS:
         return
     obj = _KINDS[values["kind"]].parse(values)
@@ -61,8 +63,8 @@ def dra_object_notes(values: Mapping[str, Any], gates: Collection[str] = ()) -> 
         yield _unmodeled_note(what, feature)
 
 
-def _implicit_resource_notes(pod: Fields) -> Iterator[str]:
-    spec = pod.child("spec")
+def implicit_resource_notes(subject: str, spec: Fields) -> Iterator[str]:
+    """Yield a note for each DeviceClass that a pod's spec requests as an extended resource."""
     names = {
         name
         for container in (*spec.children("initContainers"), *spec.children("containers"))
@@ -73,8 +75,6 @@ def _implicit_resource_notes(pod: Fields) -> Iterator[str]:
         if name.startswith(IMPLICIT_RESOURCE_PREFIX)
     }
     for name in sorted(names):
-        metadata = pod.child("metadata")
-        subject = f"Pod {metadata.text('name') or metadata.text('generateName')}"
         yield _unmodeled_note(subject, Feature(EXTENDED_RESOURCES.name, name))
 
 

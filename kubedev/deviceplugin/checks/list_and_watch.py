@@ -215,6 +215,8 @@ def _forgotten_fault(restart: RestartDuringFault) -> str:
 def _ids_that_became_unhealthy(lists: Sequence[ReceivedList]) -> list[str]:
     failed_ids: dict[str, None] = {}
     for before, after in pairwise(lists):
+        if before.process != after.process:  # A new process may still be initializing its devices.
+            continue
         health = {device.id: device.health for device in after.devices}
         for device in before.devices:
             if device.health == HEALTHY and health.get(device.id, HEALTHY) != HEALTHY:

@@ -63,7 +63,10 @@ def _check_plugin_watcher(observed: Observations) -> Finding:
 def _check_version(observed: Observations) -> Finding:
     invalid = [r for r in observed.registered if r.request.version != VERSION]
     if invalid:
-        return failed(f"the kubelet rejected version {invalid[0].request.version!r}: {invalid[0].error}")
+        attempt = next((r for r in invalid if r.answered), invalid[0])
+        return failed(
+            f"the kubelet rejected version {attempt.request.version!r}: {attempt.error or 'no reply'}"
+        )
     return passed(VERSION) if observed.registered else not_tested(NO_REGISTER_CALL)
 
 

@@ -99,14 +99,16 @@ def decode(
             header_hint(document),
         )
     kind, version = document["kind"], document["apiVersion"]
+    gates = client.gates
     try:
         object_type = known_type(document, client.dra_enabled, client.state.gates)
     except ValueError:
-        raise no_such_kind(source, document, version_hint(version, kind, client.state.gates)) from None
+        raise no_such_kind(source, document, version_hint(version, kind, gates)) from None
     if is_dra_api_version(version) and not client.dra_enabled:
-        raise no_such_kind(source, document, f"The {CLAIMS_GATE} feature gate is off in this cluster.")
+        hint = f"The {CLAIMS_GATE} feature gate is off in this cluster. {version_hint(version, kind, gates)}"
+        raise no_such_kind(source, document, hint)
     if object_type is None:
-        check_kind_exists(source, document)
+        check_kind_exists(source, document, gates)
         return ManifestEntry(source, document)
     if not name_of(document) and (prefix := dig(document, "metadata.generateName")):
         raise KubectlError(
@@ -125,7 +127,6 @@ def decode(
     if len(json.dumps(document)) > MAX_REQUEST_BYTES:
         problem = f"Request entity too large: limit is {MAX_REQUEST_BYTES}"
         raise KubectlError(f"Error from server (RequestEntityTooLarge): {problem}")
-    gates = client.state.gates | ({CLAIMS_GATE} if client.dra_enabled else set())
     live = client.find(BY_KIND[kind], namespace_of(document, Arguments()), name_of(document))
     existing = merging.current_manifest(client, live) if live else None
     try:
@@ -136,7 +137,7 @@ def decode(
         try:
             obj, *generated = decode_object(document, object_type, client.dra_enabled, client.state.gates)
         except InvalidObjectError as error:
-            # The lenient checks only see a workload's name as a part of its pods' names.
+            # Some kinds have stricter rules for their names than the lenient checks know.
             has_bad_name = any(problem.field == "metadata.name" for problem in problems)
             lenient = [one for one in error.problems if one.field != "metadata.name" or not has_bad_name]
             reported = {problem.field for problem in lenient}

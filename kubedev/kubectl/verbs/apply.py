@@ -29,6 +29,7 @@ from kubedev.cluster import events as e
 from kubedev.cluster.recorder import reference_to
 from kubedev.cluster.simulation import ClusterError
 from kubedev.cluster.store import MAX_CONTAINERS, MAX_OBJECTS, Object
+from kubedev.kubectl._missing_parts import missing_part_notes
 from kubedev.kubectl._surprises import missing_reference_notes, waiting_claim_notes
 from kubedev.kubectl._warnings import ignored_warnings, merged_notes
 from kubedev.kubectl.client import Client
@@ -362,7 +363,16 @@ def _update(client: Client, items: Sequence[ManifestEntry]) -> list[str]:
         if replaced
         else []
     )
-    return notes + _create(Client(cluster), replaced)
+    return [*notes, *_new_missing_parts(client, items), *_create(Client(cluster), replaced)]
+
+
+def _new_missing_parts(before: Client, items: Sequence[ManifestEntry]) -> list[str]:
+    """Return the notes about what the updated objects rely on, except those that were already true."""
+    updated = [item.obj for item in items if item.obj and item.update and item.update.changed]
+    old = [before.find(BY_KIND[one.kind], one.namespace, one.name) for one in map(reference_to, updated)]
+    state = Client(before.cluster).state
+    known = set(missing_part_notes(old, state))
+    return [note for note in missing_part_notes(updated, state) if note not in known]
 
 
 def _warnings(items: Sequence[ManifestEntry]) -> Iterator[str]:

@@ -20,6 +20,7 @@ from kubedev.api.parsing.encodings import decode_text, to_utf8
 from kubedev.api.parsing.limits import MAX_MANIFEST_BYTES, InputError
 from kubedev.api.quantity import Quantity
 from kubedev.api.types._resource_quota import QuotaLedger, ResourceQuota
+from kubedev.api.types._workload_settings import is_controlled
 from kubedev.api.types.admission_policies import AdmissionPolicy, merge_policies
 from kubedev.api.types.cluster_objects import Namespace, Workload
 from kubedev.api.types.resource_claims import ResourceClaim, ResourceClaimTemplate
@@ -123,7 +124,7 @@ def admit_manifest(
     _check_quotas(loaded, state, source)
     if state.controllers:
         _check_workload_updates(loaded, state, source)
-    return replace(loaded, notes=(*loaded.notes, *_simulator_notes(loaded, policies)))
+    return replace(loaded, notes=(*loaded.notes, *_simulator_notes(loaded, policies, state.gates)))
 
 
 def _admit_pod(pod: Pod, policies: Iterable[AdmissionPolicy], source: str, complete: bool) -> Pod:
@@ -168,11 +169,17 @@ def requested_node_resources(nodes: Iterable[Node], pods: Iterable[Pod]) -> Iter
         yield from ((node, name, node.capacity[name].value()) for name in requested if name in node.capacity)
 
 
-def _simulator_notes(loaded: Manifests, policies: Collection[AdmissionPolicy]) -> Iterator[str]:
+def _simulator_notes(
+    loaded: Manifests, policies: Collection[AdmissionPolicy], gates: Collection[str]
+) -> Iterator[str]:
     """Yield a note for each way in which the simulator treats these objects differently from a real cluster."""
-    for name in sorted({missing_runtime_class(pod, policies) for pod in loaded.pods} - {""}):
+    templates = [(one.kind, pod_from_template(one, 0)) for one in loaded.of_type(Workload)]
+    # A workload's controller needs the RuntimeClass, as it does on a real cluster.
+    pods = [*loaded.pods, *(pod for kind, pod in templates if not is_controlled(kind, gates))]
+    for name in sorted({missing_runtime_class(pod, policies) for pod in pods} - {""}):
         yield ui_text("apply.no-runtime-class", name=name)
-    for node, resource, device_count in requested_node_resources(loaded.nodes, loaded.pods):
+    pods = [*loaded.pods, *(pod for _, pod in templates)]
+    for node, resource, device_count in requested_node_resources(loaded.nodes, pods):
         if device_count > MAX_DEVICES:
             values = {"node": node.name, "resource": resource, "count": device_count, "limit": MAX_DEVICES}
             yield ui_text("apply.too-many-devices", **values)

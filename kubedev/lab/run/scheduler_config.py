@@ -7,6 +7,7 @@ from kubedev.api.manifests import Reader
 from kubedev.api.objects import Pod
 from kubedev.api.switches import CLAIMS_GATE
 from kubedev.cluster import events as e
+from kubedev.kubectl._missing_parts import scheduler_notes
 from kubedev.lab.run.apply_manifest import read_text
 from kubedev.scheduler.configuration.custom_plugins import custom_plugin_registry
 from kubedev.scheduler.configuration.loading import (
@@ -15,7 +16,6 @@ from kubedev.scheduler.configuration.loading import (
     configuration_reader,
     load_configuration,
 )
-from kubedev.views.texts import ui_text
 
 __all__ = ["SchedulerConfigLoader"]
 
@@ -64,6 +64,4 @@ def configuration_event(configuration: Configuration) -> e.SchedulerConfigured:
 def unhandled_pod_notes(pods: Iterable[Pod], profiles: Sequence[str]) -> Iterator[str]:
     """Yield a note for each unbound pod whose schedulerName matches no profile. Such a pod is never scheduled."""
     for pod in pods:
-        if not pod.node_name and pod.scheduler_name not in profiles:
-            known = ", ".join(profiles)
-            yield ui_text("scheduler.no-profile", pod=pod.name, name=pod.scheduler_name, known=known)
+        yield from scheduler_notes(f"Pod {pod.name}", pod, profiles)

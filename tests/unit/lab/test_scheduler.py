@@ -10,7 +10,6 @@ from kubedev.api.manifests import ManifestError
 from kubedev.cluster.history import History, HistoryError
 from kubedev.lab.session import Lab
 from kubedev.scheduler.configuration.errors import ConfigurationError
-from kubedev.views.texts import ui_text
 from tests.support.builders import pod_yaml
 
 HEADER = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n"
@@ -54,9 +53,8 @@ def test_scheduler_configuration_is_read_from_a_file(tmp_path: Path) -> None:
 def test_applying_a_configuration_restarts_the_scheduler(lab: Lab) -> None:
     loaded = lab.apply(small_pod("p", "packing"))
     assert node_of(lab, "p") == ""
-    assert [note for note in loaded.notes if "packing" in note] == [
-        ui_text("scheduler.no-profile", pod="p", name="packing", known="default-scheduler")
-    ]
+    (note,) = (note for note in loaded.notes if "packing" in note)
+    assert "default-scheduler" in note
     lab.apply(small_pod("other"))
     loaded = lab.apply(f"{PACKING}{small_pod('q', 'packing')}")
     assert loaded.notes == ()
