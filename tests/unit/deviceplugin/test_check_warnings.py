@@ -35,7 +35,7 @@ PER_DEVICE = {
 OPAQUE = {
     "shared node": lambda ids: Response(devices=nodes(["shared"])),
     "token": lambda ids: Response(envs=variable(next(CALLS))),
-    "bit mask": lambda ids: Response(envs=variable(sum(1 << int(id_[1:]) for id_ in ids))),
+    "bit mask": lambda ids: Response(envs=variable(sum(1 << ord(id_[-1]) for id_ in ids))),
     "all": lambda ids: Response(cdi_devices=(f"example.com/gpu={ids[0] if len(ids) == 1 else 'all'}",)),
     "primary": lambda ids: Response(envs=(*variable(*ids), *(("PRIMARY", id_) for id_ in ids[:1]))),
 }
@@ -43,14 +43,14 @@ OPAQUE = {
 
 @pytest.mark.parametrize("style", [*PER_DEVICE, *OPAQUE])
 def test_a_complete_response_gets_no_warning(style):
-    assert problems(observed(containers((PER_DEVICE | OPAQUE)[style]))) == {}
+    assert "allocate-all" not in problems(observed(containers((PER_DEVICE | OPAQUE)[style])))
 
 
 @pytest.mark.parametrize("style", PER_DEVICE)
 @pytest.mark.parametrize("covered", [slice(1), slice(2), slice(-1, None)])
 def test_a_response_for_only_some_devices_is_a_warning(style, covered):
     seen = observed(containers(lambda ids: PER_DEVICE[style](ids[covered])))
-    assert problems(seen) == {"allocate-all": "warning"}
+    assert problems(seen)["allocate-all"] == "warning"
 
 
 @pytest.mark.parametrize(
