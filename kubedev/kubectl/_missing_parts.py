@@ -81,7 +81,9 @@ def _device_notes(obj: DeviceClass | ResourceClaim | ResourceClaimTemplate, stor
             f"{subject} names the driver {listed(absent, 3)}, which publishes no devices in this cluster. "
             "cluster.start_driver() names a driver after its resource, as in gpu.example.com for example.com/gpu."
         )
-    if missing := [one for one in dict.fromkeys(used) if one not in published]:
+    # A made-up driver that was given its own attributes imitates no real one, so the simulation leaves nothing out.
+    made_up = {domain for _, domain, name in published if domain.endswith(".example.com") and name != "numa"}
+    if missing := [one for one in dict.fromkeys(used) if one not in published and one[1] not in made_up]:
         names = [
             f"the {'attribute' if group == 'attributes' else group} {domain}/{name}"
             for group, domain, name in missing

@@ -140,12 +140,9 @@ def version_hint(version: str, kind: str, gates: Collection[str]) -> str:
     if not is_dra_api_version(served) and (kind in VERSIONS or not is_dra_api_version(version)):
         return f"Write apiVersion: {served}"
     if DYNAMIC_RESOURCE_ALLOCATION not in gates:
-        edit = (
-            ""
-            if version in API_VERSIONS
-            else f". Also write apiVersion: {V1}{_layout_hint(version, V1, kind)}"
-        )
-        return f"Use {WITH_DRA}{edit}"
+        if version in API_VERSIONS or kind not in VERSIONS:
+            return f"Use {WITH_DRA}"
+        return f"Use {WITH_DRA}. Also write apiVersion: {V1}{_layout_hint(version, V1, kind)}"
     hint = f"Write apiVersion: {served}{_layout_hint(version, served, kind)}"
     return f"{hint}, or use {WITH_DRA}" if version in API_VERSIONS else hint
 

@@ -103,7 +103,7 @@ def test_following_an_api_version_hint_works(apply, gate, version):
 @pytest.fixture
 def with_driver():
     with Cluster(transport="memory", version="1.34") as cluster:
-        cluster.start_plugin("example.com/gpu", devices=2)
+        cluster.start_plugin("acme.io/gpu", devices=2)
         cluster.start_driver(attributes={"model": "big"}, capacity={"memory": "8Gi"})
         cluster.apply(json.dumps(document("DeviceClass", "gpu", {}, V1)))
         yield cluster
@@ -121,12 +121,12 @@ def selecting(kind, expression, device_class="gpu"):
 @pytest.mark.parametrize(
     ("expression", "missing"),
     [
-        ("device.attributes['gpu.example.com'].model == 'small' && device.driver == 'gpu.example.com'", ""),
-        ("device.capacity['gpu.example.com']['memory'].isGreaterThan(quantity('1Gi'))", ""),
-        ("device.attributes['gpu.example.com'].productName == 'A'", "productName"),
+        ("device.attributes['gpu.acme.io'].model == 'small' && device.driver == 'gpu.acme.io'", ""),
+        ("device.capacity['gpu.acme.io']['memory'].isGreaterThan(quantity('1Gi'))", ""),
+        ("device.attributes['gpu.acme.io'].productName == 'A'", "productName"),
         ("device.attributes['gpu.nvidia.com']['model'] == 'A'", "gpu.nvidia.com/model"),
-        ("device.attributes['gpu.example.com'].memory == 1", "memory"),
-        ("cel.bind(gpu, device.attributes['gpu.example.com'], gpu.brand == 'A')", "brand"),
+        ("device.attributes['gpu.acme.io'].memory == 1", "memory"),
+        ("cel.bind(gpu, device.attributes['gpu.acme.io'], gpu.brand == 'A')", "brand"),
         ("'gpu.amd.com' == device.driver", "gpu.amd.com"),
     ],
 )
@@ -142,3 +142,11 @@ def test_a_missing_class_and_a_missing_attribute_to_match_are_named(with_driver)
     said = with_kubectl(with_driver, claim)
     assert "gpu.nvidia.com" in said
     assert "pcieRoot" in said
+
+
+@pytest.mark.parametrize(("attributes", "warns"), [({}, True), ({"model": "big"}, False)])
+def test_a_made_up_driver_with_its_own_attributes_leaves_nothing_out(with_driver, attributes, warns):
+    with_driver.start_plugin("example.com/nic", devices=1)
+    with_driver.start_driver("example.com/nic", attributes=attributes)
+    claim = selecting("ResourceClaim", "device.attributes['nic.example.com'].speed == 1")
+    assert ("speed" in with_kubectl(with_driver, claim)) == warns
