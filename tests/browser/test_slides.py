@@ -1,5 +1,6 @@
 """The slide deck itself: keys, the speaker's view, charts, long outputs, and the diagrams of released labs."""
 
+from importlib.resources import files
 from pathlib import Path
 from typing import Literal
 
@@ -37,6 +38,10 @@ def assert_every_slide_fits(chromium: Browser, deck: Path, size: tuple[int, int]
     assert slides.requests == [deck.as_uri()]
     assert slides.errors == []
     slides.page.context.close()
+
+
+def test_a_deck_includes_the_license_of_reveal_js(deck: Path) -> None:
+    assert (files("pyreveal") / "revealjs" / "LICENSE").read_text("utf-8") in deck.read_text("utf-8")
 
 
 def test_layout_check_detects_small_clipped_and_pale_content(chromium: Browser, deck: Path) -> None:

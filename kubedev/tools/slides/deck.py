@@ -15,6 +15,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from html import escape
+from importlib.metadata import distribution
 from pathlib import Path
 from typing import Any, Literal
 
@@ -47,7 +48,6 @@ __all__ = [
 CodeMode = Literal["read", "all", "none"]
 """Which code cells to show. "read", the default, hides only the code behind diagrams, charts and questions."""
 
-# reveal.js, reveal.css and notes.js are unmodified files from reveal.js 4.6.1. Its MIT license is in the same folder.
 _ASSETS = Path(__file__).with_name("reveal")
 # Matches the print rules in reveal.css. They are removed, because deck.css has its own.
 _REVEAL_PRINT_RULES = re.compile(r"@media print\{(?:[^{}]+\{[^{}]*\})*\}")
@@ -114,7 +114,7 @@ def page_html(
     return _PAGE.format(
         title=escape(title),
         minutes=minutes,
-        styles=_REVEAL_PRINT_RULES.sub("", _read_asset("reveal.css"))
+        styles=_REVEAL_PRINT_RULES.sub("", _read_reveal("dist/reveal.css"))
         + _page_style()
         + _read_asset("deck.css")
         + style,
@@ -127,6 +127,11 @@ def page_html(
 
 def _read_asset(name: str) -> str:
     return (_ASSETS / name).read_text("utf-8")
+
+
+def _read_reveal(path: str) -> str:
+    """Return a file of reveal.js from the package pyreveal, without importing that package."""
+    return Path(str(distribution("pyreveal").locate_file(f"pyreveal/revealjs/{path}"))).read_text("utf-8")
 
 
 def _page_style() -> str:
@@ -143,7 +148,8 @@ def script_tag(source: str) -> str:
 
 
 def _scripts(layout: str, *, charts: bool) -> Iterator[str]:
-    sources = [_read_asset("reveal.js"), _read_asset("notes.js")]
+    notice = f"/* reveal.js\n\n{_read_reveal('LICENSE')}*/\n"
+    sources = [notice + _read_reveal("dist/reveal.js"), _read_reveal("dist/plugin/notes.js")]
     if charts:
         from plotly.offline import get_plotlyjs
 

@@ -217,7 +217,7 @@ def test_installing_a_download_saves_its_originals(download, tmp_path):
         "kubedev/tools/originals.py",
     ):
         shutil.copy(ROOT / name, root / name)
-    for name in ("LICENSE", "LICENSE-labs", "kubedev/tools/slides/reveal/LICENSE-reveal.js"):
+    for name in ("LICENSE", "LICENSE-labs"):
         (root / name).touch()
     install = [
         sys.executable,

@@ -60,7 +60,7 @@ def test_labs_and_package_data_are_in_the_wheel(wheel: Path) -> None:
         "kubedev/tools/jupyter/workspace.json",
     } <= names
     licenses = {name.rpartition("/")[2] for name in names if "/licenses/" in name}
-    assert licenses == {"LICENSE", "LICENSE-labs", "LICENSE-reveal.js"}
+    assert licenses == {"LICENSE", "LICENSE-labs"}
     assert not [name for name in names if name.startswith("tests/")]
 
 

@@ -17,6 +17,7 @@ const reveal = new Reveal(document.querySelector(".reveal"), {
   transition: "none",
   backgroundTransition: "none",
   viewDistance: 2,
+  scrollActivationWidth: null, // otherwise, a narrow window gets a scrolling page that our layout doesn't support
   totalTime: 60 * Number(document.body.dataset.minutes),
   plugins: [RevealNotes],
   keyboard: {
