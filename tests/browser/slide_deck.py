@@ -43,6 +43,14 @@ class Slides:
             yield number
             self.page.keyboard.press("n")  # Skips a diagram's remaining steps.
 
+    def press(self, *keys: str) -> list[int]:
+        """Press each key, and return the slide's number after each one."""
+        numbers = []
+        for key in keys:
+            self.page.keyboard.press(key)
+            numbers.append(self.number)
+        return numbers
+
     def to_picture(self) -> None:
         """Advance to the first diagram."""
         while not self.page.locator("section.present.page .kd-steps").is_visible():

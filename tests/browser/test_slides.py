@@ -12,6 +12,8 @@ from playwright.sync_api import Browser, expect
 
 from kubedev.tools.slides.command import build_deck
 from kubedev.tools.slides.deck import CHART_MIME, deck_html
+from kubedev.tools.slides.talk_html import talk_html
+from kubedev.tools.slides.visuals import Slide
 from kubedev.views.drawing import Canvas, Diagram
 from tests.browser.looks import CHECK, FINE, PALE
 from tests.browser.slide_deck import ON_PAPER, SIZES, Slides, notebook, small_deck, window
@@ -116,6 +118,55 @@ def test_navigation_keys_step_the_diagram_before_changing_slides(chromium: Brows
     slides.page.keyboard.press("ArrowRight")
     assert slides.number == number + 1
     slides.page.context.close()
+
+
+@pytest.fixture(params=["talk", "whole notebook"])
+def six_slides(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
+    """A talk, whose slides form one column in the overview, or a whole notebook with two columns of three."""
+    if request.param == "talk":
+        html = talk_html([Slide("text", f"Slide {n}") for n in range(6)])
+    else:
+        document = notebook()
+        for kind in ["slide", "subslide", "subslide"] * 2:
+            document.cells.append(new_markdown_cell("Text", metadata={"slideshow": {"slide_type": kind}}))
+        html = deck_html(document, {}, tmp_path)
+    (tmp_path / "six.html").write_text(html, "utf-8")
+    return tmp_path / "six.html"
+
+
+@pytest.mark.parametrize("size", [SIZES[0], (400, 700)], ids=["projector", "phone"])
+def test_a_presenters_keys_change_slides(chromium: Browser, six_slides: Path, size: tuple[int, int]) -> None:
+    with window(chromium, size) as context:
+        slides = Slides(context, six_slides)
+        assert slides.press("ArrowDown", "ArrowRight", "PageDown", "Space", "ArrowDown") == [2, 3, 4, 5, 6]
+        assert slides.press("ArrowUp", "ArrowLeft", "ArrowUp", "PageUp", "Shift+Space") == [5, 4, 3, 2, 1]
+        assert slides.press("ArrowUp", "End", "ArrowDown", "Home") == [1, 6, 6, 1]
+        slides.page.locator("nav button").last.click()
+        assert slides.press("Space") == [3], "the button has the focus, but Space must not also click it"
+        assert slides.errors == []
+
+
+def test_the_keys_select_a_slide_in_the_overview(chromium: Browser, six_slides: Path) -> None:
+    with window(chromium) as context:
+        slides = Slides(context, six_slides)
+        has_columns = slides.page.locator(".slides > section").count() > 1
+        assert slides.press("o", "ArrowRight", "ArrowLeft") == [1, 4 if has_columns else 2, 1]
+        assert slides.press("ArrowDown", "ArrowDown", "ArrowDown", "ArrowUp", "PageUp") == [2, 3, 4, 3, 2]
+        assert slides.press("End", "PageDown", "Home", "PageDown") == [6, 6, 1, 2]
+        expect(slides.page.locator(".overview section.page.present")).to_have_css("outline-style", "solid")
+        for key in ("Enter", "Space", "Escape"):
+            assert slides.press(key) == [2]
+            assert slides.page.locator(".overview").count() == 0
+            slides.press("o")
+        assert slides.errors == []
+
+
+def test_the_overview_passes_over_a_diagrams_steps(chromium: Browser, deck: Path) -> None:
+    with window(chromium) as context:
+        slides = Slides(context, deck)
+        slides.to_picture()
+        number = slides.number
+        assert slides.press("o", "ArrowDown", "ArrowUp", "PageDown") == [number, number + 1] * 2
 
 
 def test_tall_diagram_scrolls_to_the_part_that_changes(chromium: Browser, tmp_path: Path) -> None:
@@ -347,13 +398,23 @@ def test_part_taller_than_a_slide_scrolls_from_top_to_bottom(chromium: Browser, 
 from kubedev.views.picture import Picture, Panel, Text
 cards = Panel("low", 0, 0, 720, 200, "low"), Panel("high", 0, 220, 720, 700, "high"), Text("end", 20, 900, "end")
 LivePicture(Picture("Two cards", "One is too high for a slide.", 940, cards, (), "cards"))"""
-    slides = Slides(window(chromium), small_deck(tmp_path, tall))
+    slides = Slides(window(chromium), small_deck(tmp_path, tall, "1"))
     assert slides.page.evaluate(CARDS) == ["low"]
     for part in ("high", "end"):
         slides.page.keyboard.press("ArrowRight")
         assert slides.number == 2
         slides.page.wait_for_function(f"({CARDS})().includes('{part}')")
         assert "low" not in slides.page.evaluate(CARDS)
+    slides.press("Home")
+    for key, last in (("ArrowDown", 3), ("ArrowUp", 1)):
+        numbers = slides.press(*[key] * 8)
+        assert numbers[:3] == [2, 2, 2], "these keys pan first"
+        assert numbers[-1] == last
+    with slides.page.context.expect_page() as opening:
+        slides.press("Home", "ArrowDown", "s")
+    opening.value.frame_locator("#current-slide iframe").get_by_text("2 / 3").wait_for(state="attached")
+    opening.value.keyboard.press("ArrowDown")
+    slides.page.wait_for_function(f"!({CARDS})().includes('high')")  # The speaker pans the audience's window.
     slides.page.context.close()
 
 

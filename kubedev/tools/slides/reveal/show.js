@@ -22,13 +22,15 @@ const reveal = new Reveal(document.querySelector(".reveal"), {
   plugins: [RevealNotes],
   keyboard: {
     // Presentation remotes send the arrow keys, Space, Page Up, Page Down, F5 and Escape.
-    39: goForward, 34: goForward, 76: goForward, // Right, Page Down, L
-    37: goBack, 33: goBack, 72: goBack, // Left, Page Up, H
-    32: (event) => (event?.shiftKey ? goBack() : goForward()), // Space
-    38: () => panByLine(-1), 75: () => panByLine(-1), // Up, K
-    40: () => panByLine(1), 74: () => panByLine(1), // Down, J
+    39: () => onArrow("right"), 76: () => onArrow("right"), // Right, L
+    37: () => onArrow("left"), 72: () => onArrow("left"), // Left, H
+    40: () => onArrow("down"), 74: () => onArrow("down"), // Down, J
+    38: () => onArrow("up"), 75: () => onArrow("up"), // Up, K
+    34: goForward, 33: goBack, // Page Down, Page Up
+    32: (event) => closeOverview() || (event?.shiftKey ? goBack() : goForward()), // Space
+    36: () => goToPage(0), 35: () => goToPage(pages.length - 1), // Home, End
     78: () => reveal.next(), 80: () => reveal.prev(), // N, P
-    13: () => stepDiagram(1), 8: () => stepDiagram(-1), // Enter, Backspace
+    13: () => closeOverview() || stepDiagram(1), 8: () => stepDiagram(-1), // Enter, Backspace
     84: toggleTheme, // T
     116: () => (document.fullscreenElement ? undefined : document.documentElement.requestFullscreen()), // F5
   },
@@ -38,22 +40,61 @@ await reveal.initialize();
 // Navigation. The keys go through a diagram's steps before they move to another slide.
 
 const stepSliderOf = (page) => page?.querySelector(".kd-steps:not([hidden]) input");
+const currentScene = () => reveal.getCurrentSlide()?.querySelector("[data-viewport-height]");
 
 /** Show the slide's next fragment, or else its diagram's next step, or else the next slide. */
 function goForward() {
-  if (reveal.availableFragments().next || !(stepDiagram(1) || panByPage(1))) reveal.next();
+  if (reveal.isOverview()) goToPage(currentIndex() + 1);
+  else if (reveal.availableFragments().next || !(stepDiagram(1) || panByPage(1))) reveal.next();
 }
 
 function goBack() {
-  if (!(stepDiagram(-1) || panByPage(-1))) reveal.prev();
+  if (reveal.isOverview()) goToPage(currentIndex() - 1);
+  else if (!(stepDiagram(-1) || panByPage(-1))) reveal.prev();
+}
+
+/** Move in the overview, or pan a tall diagram. Where there is nothing in that direction, go forward or back. */
+function onArrow(name) {
+  const direction = ["right", "down"].includes(name) ? 1 : -1;
+  if (reveal.isOverview() && reveal.availableRoutes()[name]) return reveal[name]();
+  if (!reveal.isOverview() && ["up", "down"].includes(name) && panByLine(direction)) return;
+  if (direction > 0) goForward();
+  else goBack();
+}
+
+const currentIndex = () => pageIndexes.get(reveal.getCurrentSlide());
+
+/** Show the slide with this index, if there is one. reveal.js's own Home and End only choose a stack of slides. */
+function goToPage(index) {
+  if (!pages[index]) return;
+  const { h, v } = reveal.getIndices(pages[index]);
+  reveal.slide(h, v);
+}
+
+/** Open the slide that is selected in the overview. Return whether the overview was showing. */
+function closeOverview() {
+  const wasShowing = reveal.isOverview();
+  if (wasShowing) reveal.toggleOverview(false);
+  return wasShowing;
 }
 
 /** Pan a diagram that is taller than the slide. Return whether it moved. */
 function panByPage(direction) {
   const scene = reveal.getCurrentSlide()?.querySelector(direction > 0 ? "[data-viewport-height]" : "[data-min-offset]");
-  const before = scene?.dataset.offset ?? 0;
-  if (scene) panTo(scene, Number(before) + direction * 0.8 * Number(scene.dataset.viewportHeight));
-  return Boolean(scene) && Number(scene.dataset.offset) !== Number(before);
+  return Boolean(scene) && panBy(scene, direction * 0.8 * Number(scene.dataset.viewportHeight));
+}
+
+function panByLine(direction) {
+  const scene = currentScene();
+  return Boolean(scene) && panBy(scene, direction * 160);
+}
+
+function panBy(scene, distance) {
+  const before = Number(scene.dataset.offset ?? 0);
+  panTo(scene, before + distance);
+  const offset = Number(scene.dataset.offset);
+  if (offset !== before) tellAudience({ offset });
+  return offset !== before;
 }
 
 /** Step the current diagram forward or back. Return whether there was such a step. */
@@ -62,9 +103,13 @@ function stepDiagram(direction) {
   const index = Number(slider?.value) + direction;
   if (!slider || index < 0 || index > Number(slider.max)) return false;
   setStep(slider, index);
-  const audience = window.parent.opener; // in the speaker view, keep the audience's window in sync
-  audience?.postMessage(JSON.stringify({ namespace: "kubedev", stepIndex: index }), "*");
+  tellAudience({ stepIndex: index });
   return true;
+}
+
+/** In the speaker view, keep the audience's window in sync. */
+function tellAudience(change) {
+  window.parent.opener?.postMessage(JSON.stringify({ namespace: "kubedev", ...change }), "*");
 }
 
 function setStep(slider, index) {
@@ -74,8 +119,10 @@ function setStep(slider, index) {
 
 window.addEventListener("message", ({ data }) => {
   if (typeof data !== "string" || !data.includes('"kubedev"')) return;
-  const slider = stepSliderOf(reveal.getCurrentSlide());
-  if (slider) setStep(slider, JSON.parse(data).stepIndex);
+  const { stepIndex, offset } = JSON.parse(data);
+  const [slider, scene] = [stepSliderOf(reveal.getCurrentSlide()), currentScene()];
+  if (slider && stepIndex !== undefined) setStep(slider, stepIndex);
+  if (scene && offset !== undefined) panTo(scene, offset);
 });
 
 function toggleTheme() {
@@ -134,11 +181,6 @@ function panToChanges(scene, before) {
   panTo(scene, best);
 }
 
-function panByLine(direction) {
-  const scene = reveal.getCurrentSlide()?.querySelector("[data-viewport-height]");
-  if (scene) panTo(scene, Number(scene.dataset.offset ?? 0) + direction * 160);
-}
-
 for (const scene of document.querySelectorAll("[data-viewport-height]")) {
   const slider = stepSliderOf(scene.closest(".block"));
   if (!slider) continue;
@@ -161,15 +203,11 @@ forward.onclick = goForward;
 /** Update the slide number. A diagram opens at its starting step, or at its last step if the user is going back. */
 function onSlideChanged({ currentSlide, previousSlide }) {
   document.querySelector("nav output").textContent = `${pageIndexes.get(currentSlide) + 1} / ${pages.length}`;
-  for (const scene of currentSlide.querySelectorAll("[data-viewport-height]"))
-    panTo(scene, Number(scene.dataset.offset ?? 0));
-  const slider = stepSliderOf(currentSlide);
-  if (!slider || !previousSlide) return;
-  const start = Number(slider.closest("[data-start]").dataset.start);
   const cameFromLaterSlide = pageIndexes.get(previousSlide) > pageIndexes.get(currentSlide);
-  setStep(slider, cameFromLaterSlide ? Number(slider.max) : start);
-  if (!cameFromLaterSlide) return;
-  for (const scene of currentSlide.querySelectorAll("[data-viewport-height]")) panTo(scene, Infinity);
+  const [slider, scene] = [stepSliderOf(currentSlide), currentScene()];
+  if (scene) panTo(scene, 0);
+  if (slider && previousSlide) setStep(slider, cameFromLaterSlide ? slider.max : slider.closest("[data-start]").dataset.start);
+  if (scene && cameFromLaterSlide) panTo(scene, Infinity);
 }
 reveal.on("slidechanged", onSlideChanged);
 onSlideChanged({ currentSlide: reveal.getCurrentSlide() });
