@@ -1,5 +1,6 @@
 """The slide deck itself: keys, the speaker's view, charts, long outputs, and the diagrams of released labs."""
 
+import re
 from importlib.resources import files
 from pathlib import Path
 from typing import Literal
@@ -301,6 +302,8 @@ def test_chart_is_readable_in_light_and_dark_themes(
     chart = """import plotly.graph_objects as go
 go.Figure(go.Scatter(x=[0, 5], y=[8, 7]), layout={'title': {'text': 'Devices'}})"""
     slides = Slides(window(chromium, SIZES[0], theme), small_deck(tmp_path, chart))
+    grid = slides.page.locator(".ygrid").first.evaluate("(line) => getComputedStyle(line).stroke")
+    assert max(map(int, re.findall(r"\d+", grid))) < 230, "gridlines must stand out from a white slide"
     for chosen in (theme, {"light": "dark", "dark": "light"}[theme]):
         inks = "[...document.querySelectorAll('.main-svg text')].map(text => getComputedStyle(text).fill)"
         assert set(slides.page.evaluate(inks)) == {"rgb(27, 31, 36)"}
