@@ -9,6 +9,7 @@ import pytest
 from nbclient import NotebookClient
 from nbconvert import HTMLExporter
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_output
+from PIL import Image
 from playwright.sync_api import Browser, expect
 
 from kubedev.tools.slides.command import build_deck
@@ -351,6 +352,23 @@ def test_a_figure_stays_with_its_heading_in_a_whole_notebook(chromium: Browser, 
         page.emulate_media(media="print")
         assert page.locator(".page:has(.chart, .image, .card) h2").all_inner_texts() == list(outputs)
         assert page.evaluate(ON_PAPER) == []
+
+
+@pytest.mark.parametrize(("size", "count"), [((800, 900), 1), ((3000, 2000), 1), ((800, 900), 3)])
+def test_each_section_of_a_plain_notebook_gets_a_slide_with_its_pictures(
+    chromium: Browser, tmp_path: Path, size: tuple[int, int], count: int
+) -> None:
+    Image.new("RGB", size).save(tmp_path / "me.png")
+    about = f"## About me\n\n{'![Sam](me.png) ' * count}\n\n- Runs our GPU fleet\n- Gets paged"
+    document = notebook()
+    document.cells = [new_markdown_cell(text) for text in ("# Title", about, "## Agenda", "## Why")]
+    (tmp_path / "deck.html").write_text(deck_html(document, {}, tmp_path), "utf-8")
+    with window(chromium) as context:
+        slides = Slides(context, tmp_path / "deck.html")
+        slides.page.emulate_media(media="print")
+        assert slides.count == 4
+        assert slides.page.locator("section.page:has(img):has(li) h2").all_inner_texts() == ["About me"]
+        assert slides.page.evaluate(ON_PAPER) == []
 
 
 def test_diagram_nested_in_boxes_is_shown(chromium: Browser, tmp_path: Path) -> None:

@@ -303,6 +303,8 @@ def _write_outputs(
     else:
         html = slides_html(sources[0].notebook, *runs[0], sources[0].options, talks[0].warnings.append)
     yield _describe_file(_write_deck(file, html))
+    if not slides and not args.full:
+        yield f"{_escaped(file.stem)}  {_layout_hint(runs[0][0])}"
     for source, talk in zip(sources, talks, strict=True):
         yield from (_warning(source.notebook.stem, warning) for warning in talk.warnings)
     if args.pdf:
@@ -328,6 +330,13 @@ def _write_outputs(
         yield from (_warning(file.stem, problem) for problem in _misfits(slides, args.footer))
     if unreplaced:
         raise BrokenLabError("the deck was written, but without each --headline that is listed above")
+
+
+def _layout_hint(document: NotebookNode) -> str:
+    """Name the layout that a notebook got by default, and say how to get a talk from this notebook."""
+    if _is_talk(document, Options(talk=True)):
+        return ui_text("slides.whole-notebook.combine")
+    return ui_text("slides.whole-notebook.extension")
 
 
 def _misfits(slides: Sequence[Slide], footer: str) -> list[str]:

@@ -25,8 +25,8 @@ from nbformat import NotebookNode
 
 from kubedev.lab.slide_capture import ANSWER_MIME
 from kubedev.tools.slides._formulas import output_markdown, warn_about_formulas, with_formulas
-from kubedev.tools.slides._pictures import Warn, embed_pictures, picture_html, with_attachments
-from kubedev.tools.slides.sections import cell_name
+from kubedev.tools.slides._pictures import Warn, embed_pictures, picture_html, take_pictures, with_attachments
+from kubedev.tools.slides.sections import cell_name, slide_type
 from kubedev.views.drawing.card import compact_script
 from kubedev.views.drawing.colors import theme_variables
 from kubedev.views.texts import ui_text
@@ -165,7 +165,10 @@ def _title(notebook: NotebookNode) -> str:
 
 
 def _stacks(notebook: NotebookNode, inputs: _DeckInputs) -> list[list[str]]:
-    """Group the cells by their slide metadata. Each group (a stack) has the HTML of a slide and its sub-slides."""
+    """Group the cells by their slide metadata. Each group (a stack) has the HTML of a slide and its sub-slides.
+
+    If no cell is marked as the start of a slide, each cell that opens a section starts one.
+    """
     stacks: list[list[str]] = []
     page: list[str] = []
 
@@ -174,8 +177,11 @@ def _stacks(notebook: NotebookNode, inputs: _DeckInputs) -> list[list[str]]:
             stacks[-1].append(f"<section>{''.join(page)}</section>")
             page.clear()
 
+    has_page_breaks = any(slide_type(cell) in ("slide", "subslide") for cell in notebook.cells)
     for cell in notebook.cells:
-        kind = cell.metadata.get("slideshow", {}).get("slide_type", "-")
+        kind = slide_type(cell)
+        if not has_page_breaks and kind not in ("skip", "notes", "fragment") and _opens_section(cell):
+            kind = "slide"
         if kind == "skip":
             continue
         if kind in ("slide", "subslide"):
@@ -190,6 +196,10 @@ def _stacks(notebook: NotebookNode, inputs: _DeckInputs) -> list[list[str]]:
             page += _blocks(cell, kind == "fragment", inputs)
     finish_slide()
     return [stack for stack in stacks if stack]
+
+
+def _opens_section(cell: NotebookNode) -> bool:
+    return cell.cell_type == "markdown" and bool(re.match(r"\s*##? ", take_pictures(cell.source)[0]))
 
 
 def markdown_html(source: str) -> str:

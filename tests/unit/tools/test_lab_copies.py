@@ -208,7 +208,7 @@ def test_reset_and_student_copies_use_the_originals_of_a_download(download, tmp_
 @pytest.mark.slow
 def test_installing_a_download_saves_its_originals(download, tmp_path):
     root = download.parent
-    (root / "kubedev/tools/slides/reveal").mkdir(parents=True)
+    (root / "kubedev/tools").mkdir(parents=True)
     for name in (
         "pyproject.toml",
         "hatch_build.py",

@@ -164,3 +164,21 @@ def test_unknown_and_failing_labs_are_reported(tmp_path: Path, capsys: pytest.Ca
     (line,) = capsys.readouterr().out.splitlines()
     assert all(fact in line for fact in ("broken", "failed", "divide", "ZeroDivisionError")), line
     assert list((tmp_path / "slides").iterdir()) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("code", ["1 + 1", "import kubedev"])
+def test_following_the_hint_about_the_layout_makes_a_talk(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, code: str
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    notebook = nbformat.v4.new_notebook(cells=[cell("markdown", "# Mine"), cell("code", code)])
+    nbformat.write(notebook, "mine.ipynb")
+    assert main(["mine.ipynb"]) == 0
+    _, hint = capsys.readouterr().out.splitlines()
+    assert "--full" in hint
+    notebook.cells += [cell("code", source) for source in re.findall("`(.+?)`", hint)]
+    nbformat.write(notebook, "mine.ipynb")
+    assert main(["mine.ipynb", "--out", "talk", *re.findall(r"add (--\w+)", hint)]) == 0
+    assert "--full" not in capsys.readouterr().out
+    assert "talk title-slide" in next(Path("talk").glob("*.html")).read_text("utf-8")

@@ -18,6 +18,11 @@ function createElement(name, className, ...children) {
   return node;
 }
 
+function waitForPictures(pictures) {
+  const settled = (picture) => new Promise((done) => Object.assign(picture, { onload: done, onerror: done }));
+  return Promise.all(pictures.filter((picture) => !picture.complete).map(settled));
+}
+
 function drawChart(block, height) {
   const { data, layout } = JSON.parse(block.querySelector("script").textContent);
   const font = { ...layout.font, size: Math.max(layout.font?.size ?? 0, 24), color: CHART_TEXT_COLOR };

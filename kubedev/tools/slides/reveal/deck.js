@@ -19,6 +19,7 @@ const TABLE_SIZES = [28, 26, 24];
 const CHOICE_SIZES = [36, 32, 28, 24];
 const FIGURE_HEIGHT = 560; // the height of a chart or image that has a slide to itself
 const MIN_FIGURE_HEIGHT = 320; // the least room in which one shares a slide with the text above it
+const PHOTO_HEIGHTS = [470, 420, 370, 320, 280, 240]; // a picture in Markdown shrinks to share a slide with its text
 const MIN_SHRINK_RATIO = 0.55; // in a deck with cards, a tall picture may shrink this far before it has to scroll
 
 const hasCards = document.querySelector(".block.card") !== null;
@@ -33,12 +34,14 @@ function newPage() {
 const fits = (page) => page.offsetHeight <= SLIDE_HEIGHT;
 const isHeading = (node) => /^H[1-3]$/.test(node?.firstElementChild?.tagName);
 const isList = (node) => node.querySelector(":scope > :is(ul, ol, table)");
+const hasHeading = (block) => block.querySelector(":scope > :is(h1, h2, h3, h4, h5, h6)");
+const hasPhoto = (block) => block.matches(".prose:has(> img, > :not(ul, ol, table) img)");
 const needsOwnSlide = (block) => block.matches(".picture, .chart, .image, .question, .card");
 const roomOn = (page) => SLIDE_HEIGHT - page.offsetHeight - DIAGRAM_MARGIN;
 
 /** Return a slide's last heading and the blocks below it. */
 function fromLastHeading(page) {
-  const start = [...page.children].findLastIndex((block) => block.querySelector(":scope > :is(h1, h2, h3, h4, h5, h6)"));
+  const start = [...page.children].findLastIndex(hasHeading);
   return start < 0 ? [] : [...page.children].slice(start);
 }
 
@@ -71,6 +74,10 @@ function paginate(blocks) {
       if (roomOn(page) < MIN_FIGURE_HEIGHT) finishPage(intro);
       if (roomOn(page) < MIN_FIGURE_HEIGHT) finishPage();
       block.style.setProperty("--height", `${Math.min(roomOn(page), FIGURE_HEIGHT)}px`);
+    } else if (hasPhoto(block)) {
+      if (!fitPhoto(block, queue, page)) finishPage(intro);
+      if (!fitPhoto(block, queue, page)) finishPage();
+      if (!page.children.length) fitPhoto(block, queue, page); // it was shrunk for the previous slide
     } else if (needsOwnSlide(block) && page.children.length) finishPage(block.matches(".card") && intro.length === 1 ? intro : []);
     page.append(block);
     if (block.matches(".listing")) fitListing(block, queue, page);
@@ -98,6 +105,24 @@ function paginate(blocks) {
   return pages;
 }
 
+/**
+ * Shrink a picture in Markdown so that it fits on a slide, if possible along with the text below it. Return whether it
+ * fits. The caller still has to add it to the slide.
+ */
+function fitPhoto(block, queue, page) {
+  const end = queue.findIndex((next) => !next.matches(".prose") || hasHeading(next) || hasPhoto(next));
+  return [queue.slice(0, end < 0 ? undefined : end), []].some((text) => {
+    page.append(block, ...text);
+    for (const height of PHOTO_HEIGHTS) {
+      block.style.setProperty("--photo-height", `${height}px`);
+      if (fits(page)) break;
+    }
+    const result = fits(page);
+    for (const each of [block, ...text]) each.remove();
+    return result;
+  });
+}
+
 /** Whether a block is too tall for any slide, and this slide has enough room to start it. */
 const shouldSplitHere = (block, page) => block.offsetHeight > SLIDE_HEIGHT - 180 && page.offsetHeight - block.offsetHeight < 380;
 
@@ -110,7 +135,7 @@ function removeWithIntro(block, page) {
   const carried = [];
   const last = () => page.children[page.children.length - 1 - carried.length];
   if (block.matches(".output")) while (last()?.dataset.cell === block.dataset.cell) carried.unshift(last());
-  else if (isHeading(last()) || (isList(block) && last().querySelector(":scope > p"))) carried.unshift(last());
+  else if (isHeading(last()) || (isList(block) && last().querySelector(":scope > p") && !hasPhoto(last()))) carried.unshift(last());
   if (carried.length === page.children.length) return [];
   for (const intro of carried) intro.remove();
   return carried;
@@ -267,7 +292,7 @@ function splitPicture(block, scene, svg, availableHeight) {
 
 /** Add the section's name to a slide that has no heading. */
 function addSectionName(page, heading) {
-  if (!heading || page.matches(".full, .question-page, .card-page") || isHeading(page.firstElementChild)) return;
+  if (!heading || page.matches(".full, .question-page, .card-page, .title") || isHeading(page.firstElementChild)) return;
   const bold = createElement("b", "", ...heading.cloneNode(true).childNodes);
   page.prepend(createElement("p", "section-name", bold));
 }
@@ -276,7 +301,7 @@ function addSectionName(page, heading) {
 function positionContent(page) {
   if (page.matches(".full, .wide, .card-page")) return;
   if (page.querySelector("h1")) page.classList.add("title");
-  else if ([...page.children].every((block) => block.matches(".prose")) && page.offsetHeight < SHORT_TEXT_HEIGHT)
+  else if ([...page.children].every((block) => block.matches(".prose") && !hasPhoto(block)) && page.offsetHeight < SHORT_TEXT_HEIGHT)
     page.classList.add("statement");
   if (!isHeading(page.firstElementChild))
     page.style.paddingTop = `${CONTENT_TOP + 0.3 * Math.max(SLIDE_HEIGHT - page.offsetHeight, 0)}px`;
@@ -309,6 +334,7 @@ function layOutStack(stack) {
 }
 
 await document.fonts.ready;
+await waitForPictures([...document.images]);
 if (hasCards) // labs with cards have long cells, and a small font is easier to read than a cell split across slides
   for (const pre of document.querySelectorAll(".block.code pre, .block.output > pre")) pre.closest(".block").classList.add("listing");
 const stacks = [...document.querySelectorAll(".slides > section")];

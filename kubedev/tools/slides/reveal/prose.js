@@ -7,8 +7,7 @@ const loadedPictures = new Map(); // by URL, because a slide is laid out as a co
 /** Wait for the pictures. One that the browser can't decode becomes a note. */
 async function loadPictures() {
   const pictures = [...document.querySelectorAll(".prose img")];
-  const settled = (picture) => new Promise((done) => Object.assign(picture, { onload: done, onerror: done }));
-  await Promise.all(pictures.filter((picture) => !picture.complete).map(settled));
+  await waitForPictures(pictures);
   for (const picture of pictures) {
     if (picture.naturalWidth) loadedPictures.set(picture.src, picture);
     else picture.replaceWith(createElement("em", "damaged", `[Not shown: ${picture.alt || "img"}]`));
