@@ -51,7 +51,8 @@ def explain_with_cause(turn: Turn) -> str:
     record, reason = turn.record, explain(turn)
     if not _lacked_room(turn):
         return reason
-    outcome = "get a preferred hint" if turn.succeeded else "be admitted"
+    # The kubelet never revisits its decision, so removing an obstacle only helps a pod that is created afterward.
+    outcome = "a new copy of the pod would " + ("get a preferred hint" if turn.succeeded else "be admitted")
     if empty := _failure_on_empty_server(turn):
         if _neighbors(record):
             outcome += " on an empty server"
@@ -62,19 +63,19 @@ def explain_with_cause(turn: Turn) -> str:
         name = name_of_neighbor(record, blocker)
         if owner := node_bound_owner(blocker):
             return (
-                f"{reason} Without `{name}`, the pod would {outcome}. However, `{name}` belongs to the "
+                f"{reason} Without `{name}`, {outcome}. However, `{name}` belongs to the "
                 f"{owner.kind} `{owner.name}`, so it comes back to this node if you delete it."
             )
-        return f"{reason} If `{name}` were deleted, the pod would {outcome}."
+        return f"{reason} If `{name}` were deleted, {outcome}."
     kubelet = (empty or record).kubelet
     if "init container" not in reason:  # Don't name them twice.
         for condition, pod in _without_init_containers(turn):
             if _goes_well(turn, replay(record, pod=pod, kubelet=kubelet)):
-                return f"{reason} {condition}, the pod would {outcome}."
+                return f"{reason} {condition}, {outcome}."
     for condition, changed in _without_obstacles(kubelet):
         if _goes_well(turn, replay(record, kubelet=changed)):
-            return f"{reason} {condition}, the pod would {outcome}."
-    return reason if empty else f"{reason} On an empty server, the pod would {outcome}."
+            return f"{reason} {condition}, {outcome}."
+    return reason if empty else f"{reason} On an empty server, {outcome}."
 
 
 def find_blocker(turn: Turn) -> Pod | None:

@@ -26,7 +26,7 @@ def suggest_fix(record: AdmissionRecord) -> str:
             "**No fix was tried,** because a call to the device plugin failed. The plugin's log may say why."
         )
     if change := next(filter(None, _working_changes(record)), ""):
-        return f"**A fix that works in the simulator:** {change}"
+        return f"**A fix that works in the simulator:** {change} The rejected pod stays `Failed`, so create a new one."
     return (
         "**No fix found.** kubedev only tries a few changes to the pod and the kubelet's settings, one at a time. "
         "It never asks for fewer devices, and it can't repair a device or a plugin."
@@ -59,7 +59,7 @@ def _working_changes(record: AdmissionRecord) -> Iterator[str]:
             yield f"Round each container's CPUs up to a multiple of {step}."
     yield find_size(record, drastic=False)
     if (blocker := find_blocker(turn)) and not node_bound_owner(blocker):
-        yield f"Move `{name_of_neighbor(record, blocker)}` to another node, and create this pod again."
+        yield f"Move `{name_of_neighbor(record, blocker)}` to another node."
     for policy in _POLICIES[_POLICIES.index(manager.policy) + 1 :]:
         looser = replace(manager, policy=policy, scope=NONE if policy == NONE else manager.scope)
         if (replayed := replay(record, kubelet=replace(kubelet, topology=looser))).admission.admit:

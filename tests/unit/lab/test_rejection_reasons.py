@@ -282,7 +282,7 @@ def test_a_pod_that_belongs_to_its_node_isnt_moved(owner):
 def test_cpus_arent_cut_if_only_memory_is_in_the_way(policy):
     cluster = run(start(Server(cpus=32, numa=4, memory="128Gi"), policy, **STATIC_MEMORY), "web")
     cluster = run(run(cluster, "cache", cpu="100m", memory="32Gi"), cpu=24, memory="70Gi")
-    check(cluster, "UnexpectedAdmissionError", "70 GiB", fix=r"Ask for 64Gi of memory instead of 70Gi\.$")
+    check(cluster, "UnexpectedAdmissionError", "70 GiB", fix=r"Ask for 64Gi of memory instead of 70Gi\.")
 
 
 def test_the_pod_scope_shrinks_the_app_when_the_init_container_fails():
