@@ -123,7 +123,7 @@ def check_alignment(case, cluster):
             assert cpus == {int(found[2])}
             assert devices == (cpus if found[1] else set())
             yield "CPUs"
-        assert ("memory isn't aligned" in diagram.caption) == (not memory)
+        assert bool(re.search("memory isn't aligned|`Static` memory policy", diagram.caption)) == (not memory)
         assert {
             node for node in range(case.server.numa) if diagram.graph.nodes[f"RAM {node}"]["color"]
         } == memory
@@ -142,9 +142,12 @@ def check_cause(case, cluster):
 
     alone = replace(case, earlier=[])
     assert not text.partition(". ")[2].startswith("An empty server"), text
+    assert not re.search(", the pod would (be admitted|get)", text), (
+        "the kubelet never decides on a pod again"
+    )
     if "memorymanager" in cluster.pod(case.name).message:
         assert re.search("memory|hugepages", text.partition("An empty server")[0]), text
-    if found := re.search(r"If (\w+) were deleted|Without (\w+), the pod", text):
+    if found := re.search(r"If (\w+) were deleted|Without (\w+), a new", text):
         assert goes_well(case.run(deleted=found[1] or found[2])), text
         assert case.is_daemon(found[1] or found[2]) == bool(found[2]), text
         yield "daemon" if found[2] else "blocker"

@@ -136,7 +136,7 @@ def _not_pinned(turn: Turn) -> Iterator[str]:
     if len(cpus) == 1 and (reason := _NOT_PINNED.get(next(iter(cpus)))):
         yield f"The {owner} runs on shared CPUs, because {reason}."
     if memory == "policy None":
-        yield "Its memory isn't aligned without the `Static` memory policy."
+        yield "Its memory is normally near its CPUs, but only the `Static` memory policy guarantees that."
     elif memory in cpus & _NOT_PINNED.keys():
         yield "For the same reason, its memory isn't aligned."
     elif reason := _NOT_PINNED.get(memory):

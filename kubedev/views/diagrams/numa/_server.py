@@ -93,8 +93,6 @@ class ServerDrawing:
             parts.draw_processor(canvas, bus, 0, 130, hardware, node, side)
             parts.draw_label(canvas, bus, side * 139, parts.LINK_Y, "CPUs")
             anchor: Anchor = "start" if side < 0 else "end"
-            if node in self._turn.used_nodes and not hardware.pod_memory_nodes:
-                canvas.text(bus - side * 72, 43, "memory not aligned", size=13, color="muted", anchor=anchor)
             for row, resource in enumerate(self._memory):
                 self._draw_supply(bus - side * 72, 38 + 17 * row, width / 2 - 78, resource, node, anchor)
             for resource, x in zip(
