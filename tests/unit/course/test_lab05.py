@@ -1,6 +1,7 @@
 """The facts that lab 05 states."""
 
 import json
+import re
 
 import pytest
 
@@ -75,3 +76,11 @@ def test_the_cover_compares_a_local_gpu_with_a_remote_one():
     cover = lab.cover()
     assert {"10", "21"} <= {text for text, _ in cover.canvas.texts}
     assert cover.graph.nodes["d2"]["mark"] == "taken"
+
+
+@pytest.mark.parametrize(("step", "gpu"), [(2, "d0"), (3, "d2")])
+def test_the_tours_callout_points_at_the_gpu_that_the_pod_got(step, gpu):
+    diagram = overview_steps()[step].diagram
+    pointers = re.findall(r'L([\d.]+) [\d.]+"[^>]*></path><rect[^>]*width="146"', diagram.svg())
+    labels = {text: box.cx for text, box in diagram.canvas.texts if re.fullmatch(r"d\d", text)}
+    assert min(labels, key=lambda name: abs(labels[name] - float(pointers[-1]))) == gpu

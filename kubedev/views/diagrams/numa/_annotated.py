@@ -10,6 +10,7 @@ from kubedev.views.drawing.surface import Anchor
 
 _MARGIN, _CALLOUT_WIDTH = 160, 146
 _CPUS_Y, _DEVICES_Y = 128, 244
+_GPU_PITCH = 110
 
 
 def draw_annotated_machine(
@@ -30,6 +31,7 @@ def draw_annotated_machine(
         for y, components in ((_CPUS_Y, hardware.cpus(node)), (_DEVICES_Y, hardware.devices(node))):
             resource = components[0].resource
             if taken := sum(component.mark == "taken" for component in components):
+                _draw_pointer(canvas, y, on_left, components)
                 _draw_callout(canvas, y, on_left, pod, f"gets {count_text(taken, resource)}")
             else:
                 _draw_supply(canvas, y, on_left, components, (needs or {}).get(resource))
@@ -38,12 +40,20 @@ def draw_annotated_machine(
             canvas.text(WIDTH / 2, _CPUS_Y + 26 + 18 * row, line, size=13, color="unhealthy", anchor="middle")
 
 
+def _draw_pointer(canvas: Canvas, y: float, on_left: bool, components: Sequence[Component]) -> None:
+    """Connect a callout to the processor, or to the pod's nearest GPU. The line passes under any GPU in between."""
+    start = 12 + _CALLOUT_WIDTH / 2
+    reach = _MARGIN + (39 if y == _CPUS_Y else 49)  # the edge of the processor or of the outer GPU
+    marks = [component.mark for component in (components if on_left else reversed(components))]
+    points = [(start, y), (reach, y)]
+    if y == _DEVICES_Y and (in_between := marks.index("taken")):
+        x = reach + in_between * _GPU_PITCH + 20
+        points = [(start, y), (start, y + 34), (x, y + 34), (x, y + 18)]
+    canvas.line(*((x if on_left else WIDTH - x, y) for x, y in points), color="accent", width=2)
+
+
 def _draw_callout(canvas: Canvas, y: float, on_left: bool, pod: str, text: str) -> None:
     left = 12 if on_left else WIDTH - 12 - _CALLOUT_WIDTH
-    reach = _MARGIN + (39 if y == _CPUS_Y else 49)  # the edge of the processor or of the outer GPU
-    canvas.line(
-        (left + _CALLOUT_WIDTH / 2, y), (reach if on_left else WIDTH - reach, y), color="accent", width=2
-    )
     canvas.rect(left, y - 26, _CALLOUT_WIDTH, 52, fill="accent", radius=10)
     canvas.icon(left + 24, y, "pod", color="on-accent", scale=0.9)
     canvas.text(left + 46, y - 10, pod, size=15, color="on-accent", bold=True, max_width=_CALLOUT_WIDTH - 50)
