@@ -13,6 +13,7 @@ from kubedev.views.diagrams.device_flow import count_of, list_devices
 from kubedev.views.drawing import Diagram
 
 _Picker = Callable[[list[str], list[str], int], list[str]]
+_Shape = tuple[int, list[int]]
 
 
 def pick_replicas(all_ids: list[str], free_ids: list[str], needed: int) -> list[str]:
@@ -180,14 +181,19 @@ def _judge_placement(case: Mapping[str, Any], actual: Any) -> str | None:
     return None
 
 
-def _never_backtracks(shapes: list[tuple[int, list[int]]], used: set[int]) -> list[int] | None:
-    placed: list[int] = []
-    for shape in shapes:
-        if (found := place_instances([shape], used)) is None:
-            return None
-        placed += found
-        used = used | set(range(found[0], found[0] + shape[0]))
-    return placed
+def _greedy(key: Callable[[_Shape], int]) -> Mistake:
+    """Return the mistake of sorting the instances by `key`, and giving each one its first open position for good."""
+
+    def place(shapes: list[_Shape], used: set[int]) -> list[int] | None:
+        placed = [0] * len(shapes)
+        for index, shape in sorted(enumerate(shapes), key=lambda item: key(item[1])):
+            if (found := place_instances([shape], used)) is None:
+                return None
+            placed[index] = found[0]
+            used = used | set(range(found[0], found[0] + shape[0]))
+        return placed
+
+    return Mistake(place, "What if an instance's first open position blocks another instance?")
 
 
 def placement_exercise() -> Exercise:
@@ -199,7 +205,11 @@ def placement_exercise() -> Exercise:
             "shapes": random.choices(list(_SHAPES.values()), [3, 3, 2, 1], k=random.randint(1, 3)),
             "used": set(random.sample(range(7), random.randint(0, 2))),
         },
-        examples=[{"shapes": [_SHAPES["3g.40gb"], _SHAPES["4g.40gb"]], "used": set()}],
+        examples=[
+            {"shapes": [_SHAPES["3g.40gb"], _SHAPES["4g.40gb"]], "used": set()},
+            # Starting with the largest instance, or with the one that has the fewest positions, isn't enough here.
+            {"shapes": [_SHAPES["3g.40gb"], _SHAPES["2g.20gb"], _SHAPES["2g.20gb"]], "used": set()},
+        ],
         judge=_judge_placement,
         judge_note="Any placement that fits is correct.",
         may_mutate=True,
@@ -208,7 +218,9 @@ def placement_exercise() -> Exercise:
             "Try each open position for the first instance, and call your function again for the others.",
         ],
         mistakes=[
-            Mistake(_never_backtracks, "What if an instance's first open position blocks a later instance?"),
+            _greedy(lambda shape: 0),  # in the given order
+            _greedy(lambda shape: -shape[0]),  # the largest first
+            _greedy(lambda shape: len(shape[1])),  # the one with the fewest positions first
             Mistake(
                 lambda shapes, used: place_instances([(n, list(range(9 - n))) for n, _ in shapes], used),
                 "Can an instance start at any memory slice?",

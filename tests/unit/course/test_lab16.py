@@ -106,3 +106,24 @@ def test_someone_who_finished_the_lab_without_the_crash_question_keeps_the_credi
     ]
     FILE.write_text(json.dumps({"progress": {f"16:{key}": True for key in done}}))
     assert "finished 1 of" in repr(lab16.progress())
+
+
+@pytest.mark.parametrize(
+    "order",
+    [lambda size, starts: size, lambda size, starts: -size, lambda size, starts: (len(starts), -size)],
+    ids=["smallest first", "largest first", "fewest positions first"],
+)
+def test_a_placement_that_never_backtracks_fails_in_any_order(order, tmp_path, monkeypatch):
+    def place_instances(shapes, used):
+        placed = {}
+        for index in sorted(range(len(shapes)), key=lambda index: order(*shapes[index])):
+            size, starts = shapes[index]
+            free = [start for start in starts if used.isdisjoint(range(start, start + size))]
+            if not free:
+                return None
+            placed[index] = free[0]
+            used.update(range(free[0], free[0] + size))
+        return [placed[index] for index in range(len(shapes))]
+
+    monkeypatch.chdir(tmp_path)
+    assert not lab16.check(place_instances).passed
