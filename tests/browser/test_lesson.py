@@ -5,6 +5,7 @@ import json
 import nbformat
 from playwright.sync_api import expect
 
+from kubedev.course import load_lesson
 from tests.support.example_lab import load_example_lesson, write_example_lab
 
 SETUP = """
@@ -111,3 +112,14 @@ def test_tour_and_question_work_on_a_plain_page(chromium, tmp_path):
         first.get_by_role("button", name="Try again").click()
         answer_wrongly(page, first)
         assert page.evaluate("document.documentElement.scrollWidth") <= 700
+
+
+def test_the_feedback_stays_in_the_window_when_a_diagram_appears_above_it(chromium):
+    with chromium.new_context(viewport={"width": 1366, "height": 500}) as context:
+        page = context.new_page()
+        page.set_content(load_lesson("02").ask("broken-stream").html())
+        page.get_by_role("radio").first.click()
+        page.get_by_role("button", name="Check my answer").click()
+        expect(page.locator(".kdl-explanation")).to_be_in_viewport(ratio=1, timeout=5000)
+        page.get_by_role("button", name="Try again").click()
+        expect(page.get_by_role("radio").first).to_be_in_viewport(timeout=5000)

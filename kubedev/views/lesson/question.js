@@ -25,5 +25,7 @@ const again = choices[chosen].classList.contains("kdl-correct") ? "Clear my answ
 button.textContent = answered ? again : "Check my answer";
 button.classList.toggle("kdl-primary", !answered);
 button.setAttribute("aria-disabled", !answered);
+// A diagram that appears or disappears above the choices moves them, and the feedback with them.
+button.parentNode.scrollIntoView({ block: "nearest" });
 if (answered) this.dispatchEvent(new CustomEvent("kubedev-answer", { detail: chosen, bubbles: true }));
 else choices[0].querySelector("input").focus();
