@@ -261,7 +261,8 @@ def kubelet_restart() -> Question:
         answer=outcome,
         explanation=(
             "**A registration doesn't survive a kubelet restart.** The new kubelet remembers the resource's name, "
-            "but it counts no devices until the plugin registers again and sends a list."
+            "but it counts no devices until the plugin registers again and sends a list. It waits for that during a "
+            "**grace period** of five minutes, and then it forgets the plugin."
         ),
         after=timeline.diagram("The kubelet restarts, and the node has no GPUs from then on"),
     )
