@@ -15,9 +15,10 @@ from typing import Any, Protocol, Self
 from kubedev._errors import KubedevError
 from kubedev.api.immutable import replace
 from kubedev.api.versions import find_version
+from kubedev.cluster import _revisions
 from kubedev.cluster.events import Event, OnKubelet
 from kubedev.cluster.serialize import decode, encode
-from kubedev.cluster.state import _REVISION, ClusterState
+from kubedev.cluster.state import ClusterState
 from kubedev.cluster.step import HANDLERS, step
 from kubedev.console import escape_control_chars
 from kubedev.kubelet.events import ListReceived
@@ -215,7 +216,7 @@ def _parse(text: str) -> tuple[dict[str, Any], int]:
         raise HistoryError(
             "cannot load this history: 'revision' must be a whole number. Export the run again."
         )
-    if revision > _REVISION:
+    if revision > _revisions.CURRENT:
         raise HistoryError("this history was recorded by a newer kubedev. Upgrade kubedev to load it.")
     return file, int(match[1])
 

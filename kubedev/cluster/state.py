@@ -15,6 +15,7 @@ from kubedev.api.types._workload_settings import CONTROLLERS
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.types.resource_slices import Device as ClaimedDevice
 from kubedev.api.versions import DEFAULT_VERSION, find_version
+from kubedev.cluster import _revisions
 from kubedev.cluster._nvidia.config import PluginConfig
 from kubedev.cluster._nvidia.hardware import GPUNode
 from kubedev.cluster._nvidia.plugin import PluginRun
@@ -43,14 +44,6 @@ __all__ = [
     "process_env",
     "with_container",
 ]
-
-_REVISION = 2
-"""The current revision of the simulator's behavior.
-
-An exported run holds only events, so a correction would change what it shows. Code that makes the same events lead
-to another outcome therefore tests `state._revision`, and keeps the old behavior for lower ones. A run that doesn't
-name its revision has revision 0.
-"""
 
 KUBELET_SOCKET = "kubelet.sock"
 SOCKET_DIR = "/var/lib/kubelet/device-plugins"
@@ -255,7 +248,7 @@ class ClusterState:
     """The latest run of NVIDIA's plugin on each node."""
     controllers: ControllersState | None = None
     """The state of the workload controllers, or None if the cluster has none."""
-    _revision: int = _REVISION
+    _revision: int = _revisions.CURRENT
     """The revision of the simulator's behavior. It's only lower in a run that an earlier release exported."""
 
     @property

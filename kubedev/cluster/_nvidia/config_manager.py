@@ -6,6 +6,7 @@ The errors are its own. Go: `cmd/config-manager/main.go: updateConfigName, updat
 import posixpath
 
 from kubedev.api.objects import Pod
+from kubedev.cluster import _revisions
 from kubedev.cluster._container_config import command_of, read_file, read_folder
 from kubedev.cluster._nvidia.flags import StartupError
 from kubedev.cluster.state import ClusterState
@@ -49,7 +50,7 @@ def select(state: ClusterState, pod: Pod, container: str) -> tuple[str, str]:
 
 def read_config(state: ClusterState, pod: Pod, container: str, path: str) -> str | None:
     """Return the text of a file in the plugin's container, or None if there is none. Raises StartupError."""
-    for init in pod.init_containers if state._revision >= 1 else ():
+    for init in pod.init_containers if state._revision >= _revisions.CONFIG_MANAGER else ():
         target = _env(pod, init.name).get("CONFIG_FILE_DST", "")
         if runs_in(pod, init.name) and posixpath.normpath(target) == posixpath.normpath(path):
             return select(state, pod, init.name)[1]

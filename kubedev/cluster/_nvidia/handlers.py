@@ -5,6 +5,7 @@ from dataclasses import replace
 from kubedev.api.objects import Node, Pod
 from kubedev.api.types._config_map import ConfigMap
 from kubedev.api.types.admission_policies import RuntimeClass
+from kubedev.cluster import _revisions
 from kubedev.cluster import events as e
 from kubedev.cluster._nvidia import config_manager, cuda, mig, plugin_pod
 from kubedev.cluster._nvidia.config import PluginConfig
@@ -97,7 +98,7 @@ def _start_container(state: ClusterState, container: ContainerState) -> ClusterS
         if access.visibility.source == "CDI":
             error = f"unresolvable CDI devices {unknown[0]}"
         return runner.fail_to_start(state, key, error)
-    if state._revision >= 1 and config_manager.runs_in(pod, container.name):
+    if state._revision >= _revisions.CONFIG_MANAGER and config_manager.runs_in(pod, container.name):
         return _run_config_manager(state, pod, key)
     if any(spec.name == container.name and is_plugin_image(spec.image) for spec in pod.containers):
         if plugin_pod.is_its_program(pod, container.name):

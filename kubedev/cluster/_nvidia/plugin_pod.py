@@ -13,6 +13,7 @@ from typing import Any
 
 from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
 from kubedev.api.objects import Pod
+from kubedev.cluster import _revisions
 from kubedev.cluster import events as e
 from kubedev.cluster._container_config import command_of, container_spec, expand, host_path
 from kubedev.cluster._nvidia.config import PluginConfig, ignored_variables, load_config
@@ -164,11 +165,11 @@ def _find_devices(
     lines.append(("I", "main.go:391", "Retrieving plugins."))
     node, visibility = gpu_node(state, container.node), container.gpu.visibility
     if not visibility.driver:
-        lines += _NO_DRIVER if state._revision >= 1 else _NO_DRIVER_IN_REVISION_0
+        lines += _NO_DRIVER if state._revision >= _revisions.NVML_ERRORS else _NO_DRIVER_IN_REVISION_0
         if config.fail_on_init_error:
             cause = (
                 f"nvml init failed: {_NO_NVML}"
-                if state._revision >= 1
+                if state._revision >= _revisions.NVML_ERRORS
                 else "invalid device discovery strategy"
             )
             raise StartupError(f"error starting plugins: {_NO_PLUGINS}: {cause}")

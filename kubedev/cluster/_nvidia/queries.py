@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 
 from kubedev.api._images import is_base_image
 from kubedev.api.objects import Pod
+from kubedev.cluster import _revisions
 from kubedev.cluster._container_config import (
     config_map_env,
     container_spec,
@@ -106,7 +107,7 @@ def decide_access(state: ClusterState, pod: Pod, name: str) -> GPUAccess:
     from_image, configured = image_env(container.image), config_map_env(state.store, pod, name)
     pod_env = {**dict(container.envs), **configured}
     visibility = visible_gpus(gpus, runtime_of(state, pod) or RUNC, from_image, plugin_env, pod_env, cdi)
-    if state._revision >= 1 and visibility.driver and is_privileged(pod, name):
+    if state._revision >= _revisions.PRIVILEGED_GPU_ACCESS and visibility.driver and is_privileged(pod, name):
         every = [(instance or gpu).id for gpu, instance in gpu_node(state, pod.node_name).devices()]
         reason = "A privileged container has all of the node's device files, so it can use every GPU."
         visibility = replace(visibility, gpus=tuple(dict.fromkeys((*every, *visibility.gpus))), reason=reason)
@@ -116,7 +117,7 @@ def decide_access(state: ClusterState, pod: Pod, name: str) -> GPUAccess:
 
 def claimed_gpus(state: ClusterState, container: ContainerState) -> list[str]:
     """Return the GPUs and MIG instances that a container has through its ResourceClaims."""
-    if state._revision < 2 or not container.cdi_devices:
+    if state._revision < _revisions.CLAIMED_GPUS or not container.cdi_devices:
         return []
     node = gpu_node(state, container.node)
     ids = {(instance or gpu).id.lower(): (instance or gpu).id for gpu, instance in node.devices()}

@@ -4,6 +4,7 @@ from contextlib import suppress
 
 from kubedev.api.field_reader import FieldError
 from kubedev.api.objects import Pod
+from kubedev.cluster import _revisions
 from kubedev.cluster._container_config import command_of, container_spec, expand
 from kubedev.cluster._nvidia.cuda import VECTOR_ADD, VECTOR_ADD_IMAGE
 from kubedev.cluster._programs.device_files import device_files
@@ -40,7 +41,7 @@ def new_process(state: ClusterState, pod: Pod, container: ContainerState) -> Pro
         folders = [mount.text("mountPath").rstrip("/") for mount in mounts if not mount.boolean("readOnly")]
         if not container_spec(pod, name).child("securityContext").boolean("readOnlyRootFilesystem"):
             folders.append("/tmp")
-        devices = device_files(state, pod, container) if state._revision >= 2 else []
+        devices = device_files(state, pod, container) if state._revision >= _revisions.CONTAINER_FILES else []
     return Process(
         words, with_defaults(pod, variables), tuple(unknown), tuple(folders), devices=tuple(devices)
     )

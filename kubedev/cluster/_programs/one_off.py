@@ -4,12 +4,13 @@ from collections.abc import Sequence
 
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
+from kubedev.cluster import _revisions
 from kubedev.cluster._nvidia.cuda import VECTOR_ADD
 from kubedev.cluster._programs.command import MAX_PROGRAMS, new_process
 from kubedev.cluster._programs.outcome import Outcome
 from kubedev.cluster._programs.programs import not_found, run_program
 from kubedev.cluster._programs.shell import Call, NotUnderstoodError
-from kubedev.cluster.state import _REVISION, ClusterState, ContainerState
+from kubedev.cluster.state import ClusterState, ContainerState
 
 
 def run_now(
@@ -20,7 +21,7 @@ def run_now(
     The exit code is None if the container doesn't have the command's program.
     """
     # This command isn't a part of the recorded run, so it has every program even if that run is old.
-    state = replace(state, _revision=_REVISION)
+    state = replace(state, _revision=_revisions.CURRENT)
     steps, done = replace(new_process(state, pod, container), words=tuple(words)).steps(), []
     try:
         call = next(steps)

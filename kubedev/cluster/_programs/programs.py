@@ -4,6 +4,7 @@ import time
 from collections.abc import Sequence
 
 from kubedev.api.objects import Pod
+from kubedev.cluster import _revisions
 from kubedev.cluster._nvidia import cuda, smi
 from kubedev.cluster._nvidia.queries import run_nvidia_smi
 from kubedev.cluster._programs import files
@@ -23,6 +24,7 @@ def run_program(call: Call, state: ClusterState, pod: Pod, container: ContainerS
         " " in call.words[0]
     ):  # As in `command: ["sleep 60"]`, a whole command line is taken for a program's name.
         return None
+    has_files = state._revision >= _revisions.CONTAINER_FILES
     match call.program, list(call.words[1:]):
         case ("true" | "false") as name, _:
             return Outcome(int(name == "false"))
@@ -45,10 +47,10 @@ def run_program(call: Call, state: ClusterState, pod: Pod, container: ContainerS
             return _prints([_date(state, "%a %b %e %H:%M:%S UTC %Y")])
         case "date", [style] if style.startswith("+") and style.isascii() and style.isprintable():
             return _prints([_date(state, style[1:])])
-        case "ls", arguments if state._revision >= 2 or arguments in (["/dev"], ["/dev/"]):
+        case "ls", arguments if has_files or arguments in (["/dev"], ["/dev/"]):
             if outcome := files.ls(arguments, state, pod, container):
                 return outcome
-        case "cat", paths if state._revision >= 2 and paths:
+        case "cat", paths if has_files and paths:
             if outcome := files.cat(paths, state, pod, container):
                 return outcome
         case "nvidia-smi", arguments:

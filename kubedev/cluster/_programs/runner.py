@@ -10,6 +10,7 @@ from typing import Any
 
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
+from kubedev.cluster import _revisions
 from kubedev.cluster import events as e
 from kubedev.cluster._container_config import is_placeholder
 from kubedev.cluster._programs.command import (
@@ -37,7 +38,7 @@ _START_ERROR = (
 
 def prepare(state: ClusterState, pod: Pod, container: ContainerState) -> ContainerState:
     """Give a new container a process if kubedev will follow its command, so that its stand-in doesn't exit first."""
-    if state._revision < 1:
+    if state._revision < _revisions.CONTAINER_PROGRAMS:
         from kubedev.compat import _commands
 
         return _commands.prepare(state, pod, container)
@@ -48,7 +49,7 @@ def prepare(state: ClusterState, pod: Pod, container: ContainerState) -> Contain
 def start(state: ClusterState, pod: Pod, key: Key) -> ClusterState:
     """Run the command of a container that has started, until it has to wait or exits."""
     container = state.containers[key]
-    if state._revision < 1:
+    if state._revision < _revisions.CONTAINER_PROGRAMS:
         from kubedev.compat import _commands
 
         return _commands.start(state, pod, container) if container.gpu else state
@@ -68,7 +69,7 @@ def start(state: ClusterState, pod: Pod, key: Key) -> ClusterState:
 def fail_to_start(state: ClusterState, key: Key, problem: str) -> ClusterState:
     """Record that the runtime couldn't start a container."""
     note = problem
-    if state._revision >= 1:
+    if state._revision >= _revisions.START_ERRORS:
         state = with_container(state, *key, start_error=_START_ERROR.format(problem))
         note = (
             f"kubedev: A real log is empty, because the container never started. Its status says: {problem}"
@@ -78,7 +79,7 @@ def fail_to_start(state: ClusterState, key: Key, problem: str) -> ClusterState:
 
 def end_program(state: ClusterState, key: Key, status: int = 0, error: str = "") -> ClusterState:
     """End the program that a container is running, and go on with the rest of its command."""
-    if state._revision < 1:
+    if state._revision < _revisions.CONTAINER_PROGRAMS:
         return enqueue(with_log(state, key, *error.splitlines()), [e.ContainerFinished(*key, status)])
     container, process = state.containers[key], _process(state, key)
     assert process.current is not None
@@ -94,7 +95,7 @@ def run_timers(
     state: ClusterState, has_come: Callable[[float], bool], peers_are_running: Callable[[Pod], bool]
 ) -> ClusterState:
     """Start the work of the programs that are ready for it, and end those whose time is up."""
-    if state._revision < 1:
+    if state._revision < _revisions.CONTAINER_PROGRAMS:
         from kubedev.compat import _commands
 
         return _commands.run_timers(state, has_come, peers_are_running)

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from kubedev.api.objects import Pod
+from kubedev.cluster import _revisions
 from kubedev.cluster import events as e
 from kubedev.cluster.state import ClusterState
 from kubedev.kubelet.events import DeadlinePassed
@@ -10,7 +11,7 @@ from kubedev.kubelet.events import DeadlinePassed
 
 def _deadlines(state: ClusterState) -> Iterator[tuple[Pod, float]]:
     """Yield each active pod that has a deadline, which counts from when its kubelet first saw it."""
-    for pod in state.store.pods.values() if state._revision >= 1 else ():
+    for pod in state.store.pods.values() if state._revision >= _revisions.POD_DEADLINES else ():
         seconds = (pod.manifest.get("spec") or {}).get("activeDeadlineSeconds")
         if (
             isinstance(seconds, int | float)

@@ -3,6 +3,7 @@
 from typing import Any
 
 from kubedev.api.immutable import replace
+from kubedev.cluster import _revisions
 from kubedev.cluster import events as e
 from kubedev.cluster._programs import runner
 from kubedev.cluster.handlers.kubelets import deliver_to_kubelet
@@ -43,7 +44,12 @@ def handle_ended(state: ClusterState, event: e.ContainerEnded) -> ClusterState:
     state = with_container(state, uid, name, phase="ended", exit_code=code)
     state = deliver_to_kubelet(state, e.OnKubelet(node, ContainerExited(uid, name, code)))
     record, lines = state.kubelets[node].pods.get(uid), state.containers[uid, name].log_lines
-    if state._revision >= 1 and record is not None and record.over and lines[-1:] == (runner.KEEPS_RUNNING,):
+    if (
+        state._revision >= _revisions.CONTAINER_PROGRAMS
+        and record is not None
+        and record.over
+        and lines[-1:] == (runner.KEEPS_RUNNING,)
+    ):
         return with_container(
             state, uid, name, log=lines[:-1]
         )  # A finished pod's log mustn't say that it runs.

@@ -7,6 +7,7 @@ from itertools import islice
 
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Container, Pod
+from kubedev.cluster import _revisions
 from kubedev.cluster.controllers._workloads.new_pods import job_labels, new_pod
 from kubedev.cluster.controllers._workloads.records import DeleteObject
 from kubedev.cluster.controllers._workloads.sync import NORMAL, WARNING, Sync, in_deletion_order
@@ -27,7 +28,7 @@ def sync_job(sync: Sync) -> None:
     if not any(sync.progress.condition(name).status for name in ("Complete", "Failed")):
         _count_finished(sync)
         _follow_suspension(sync)
-        if settings.completion_mode == "Indexed" and sync.turn.state._revision >= 1:
+        if settings.completion_mode == "Indexed" and sync.turn.state._revision >= _revisions.INDEXED_JOBS:
             active = _drop_removed_indexes(sync)
         if failure := _failure(sync, active):
             sync.delete(active)
@@ -145,7 +146,7 @@ def _manage_pods(sync: Sync, active: list[Pod]) -> None:
     back_off = min(FIRST_BACK_OFF * 2 ** min(progress.failures_in_a_row - 1, 10), MAX_BACK_OFF)
     if missing <= 0 or (progress.failures_in_a_row and not sync.turn.has_come(progress.failed_at + back_off)):
         return
-    if sync.turn.state._revision >= 1 and _batch_is_full(sync):
+    if sync.turn.state._revision >= _revisions.JOB_BATCHES and _batch_is_full(sync):
         return
     pod = new_pod(job, job_labels(job))
     if sync.settings.completion_mode != "Indexed":
@@ -170,7 +171,7 @@ def _with_index(sync: Sync, pod: Pod, index: str) -> Pod:
     def with_variable(containers: tuple[Container, ...]) -> tuple[Container, ...]:
         return tuple(replace(c, envs=(*c.envs, ("JOB_COMPLETION_INDEX", index))) for c in containers)
 
-    if sync.turn.state._revision >= 1:
+    if sync.turn.state._revision >= _revisions.INDEXED_JOBS:
         manifest = {
             **pod.manifest,
             "spec": {**pod.manifest["spec"], "hostname": f"{sync.workload.name}-{index}"},

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from kubedev.api.field_reader import Fields
 from kubedev.api.objects import Pod
 from kubedev.api.types.cluster_objects import Workload
+from kubedev.cluster import _revisions
 from kubedev.cluster.controllers._workloads.manifests import metadata_of, template_of
 from kubedev.cluster.controllers._workloads.records import Progress, Revision
 from kubedev.cluster.controllers._workloads.templates import HASH_LABEL, exact_hash, template_hash
@@ -75,7 +76,7 @@ def current_hash(workload: Workload, state: ClusterState) -> str:
     another hash.
     """
     usual, exact = template_hash(template_of(workload)), exact_hash(template_of(workload))
-    if state._revision < 1:
+    if state._revision < _revisions.HASH_COLLISIONS:
         return usual
     known = {revision.hash: revision.template for revision in progress_of(workload, state).revisions}
     known |= {_hash_of(one): template_of(one) for one in replica_sets_of(workload, state)}

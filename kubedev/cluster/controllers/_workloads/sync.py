@@ -12,6 +12,7 @@ from kubedev.api.types._resource_quota import QuotaLedger
 from kubedev.api.types._workload_settings import settings_of
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.validators.admission import admit_pod
+from kubedev.cluster import _revisions
 from kubedev.cluster import events as e
 from kubedev.cluster.controllers._workloads import queries as q
 from kubedev.cluster.controllers._workloads.manifests import metadata_of, template_of
@@ -123,7 +124,7 @@ class Sync:
         known, digest = self.progress.revisions, q.current_hash(self.workload, self.turn.state)
         if not known or known[-1].hash != digest:
             cause = metadata_of(self.workload, "annotations").get(q.CHANGE_CAUSE, "")
-            if self.turn.state._revision >= 2:  # A revision that comes back keeps its annotations.
+            if self.turn.state._revision >= _revisions.RETURNING_CHANGE_CAUSE:
                 cause = next((old.change_cause for old in known if old.hash == digest), cause)
             newest = Revision(known[-1].number + 1 if known else 1, digest, template_of(self.workload), cause)
             kept = {*in_use, *(old.hash for old in known[::-1][: self.settings.revision_history_limit])} - {
