@@ -233,6 +233,7 @@ PARAMETERS: dict[str, dict[str, str]] = {
     },
     "kubedev.core.endpoint": {"call_plugin": "answer=response_type", "transition": "what=event"},
     "kubedev.core.plugin": {"Plugin": "own=custom", "from_custom_plugin": "own=custom"},
+    "kubedev.course.gpu_jobs": {"format_count": "number=count"},
     "kubedev.deviceplugin.checks.allocation": {"check_calls_succeeded": "asked=results seen=observed"},
     "kubedev.deviceplugin.checks.calls": {
         "make_calls": "conversation=calls",

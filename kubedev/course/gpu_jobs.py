@@ -10,6 +10,7 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import NamedTuple
 
+from kubedev.api._words import format_count
 from kubedev.api.defaults import default_pod
 from kubedev.api.manifests import load
 from kubedev.api.objects import Pod
@@ -126,8 +127,3 @@ def is_running(cluster: Cluster, sketch: PodSketch) -> bool:
         and compute_pod_resource_request(pod).get(GPU) == sketch.gpus
         for pod in cluster.state.store.pods.values()
     )
-
-
-def format_count(number: int, noun: str) -> str:
-    """Return a number with its noun, such as `1 GPU` or `2 GPUs`."""
-    return f"{number} {noun}{'' if number == 1 else 's'}"

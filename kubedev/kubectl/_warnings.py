@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubedev.api._field_support import NOTES, Ignored
+from kubedev.api._words import join_words
 from kubedev.api.parsing.kinds import name_of
 from kubedev.api.parsing.yaml_reader import DuplicateKeyError, YAMLError
 from kubedev.kubectl.objects.values import Json
@@ -72,4 +73,4 @@ def merged_notes(notes: Iterable[tuple[str, str]]) -> Iterator[str]:
 def listed(names: Sequence[str], limit: int) -> str:
     """Join names as in "a, b and 2 more"."""
     shown = [*names[:limit], f"{len(names) - limit} more"] if len(names) > limit else list(names)
-    return " and ".join(filter(None, (", ".join(shown[:-1]), shown[-1])))
+    return join_words(shown)

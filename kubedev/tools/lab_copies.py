@@ -15,6 +15,7 @@ from pathlib import Path
 
 import nbformat
 
+from kubedev.api._words import format_count
 from kubedev.console import escape_control_chars, read_bytes, read_file
 from kubedev.lab.teaching.lesson import STUDENT_MARKER
 from kubedev.tools.notebooks import (
@@ -242,13 +243,9 @@ def _read_fingerprints(folder: Path) -> dict[str, str]:
 def _print_update(update: UpdateResult, folder: Path) -> None:
     folder_name = escape_control_chars(str(folder))
     if update.added:
-        print(ui_text("lab.copied", files=_format_file_count(update.added), folder=folder_name))
+        print(ui_text("lab.copied", files=format_count(update.added, "file"), folder=folder_name))
     if update.replaced:
-        print(ui_text("lab.replaced", files=_format_file_count(len(update.replaced)), folder=folder_name))
+        print(ui_text("lab.replaced", files=format_count(len(update.replaced), "file"), folder=folder_name))
     if update.kept:
         names = "".join(f"\n  {name}" for name in update.kept)
         print(ui_text("lab.kept", folder=folder_name, names=names, example=Path(update.kept[0]).name))
-
-
-def _format_file_count(count: int) -> str:
-    return "1 file" if count == 1 else f"{count} files"

@@ -8,6 +8,7 @@ from collections.abc import Collection
 from dataclasses import replace
 from functools import cache
 
+from kubedev.api._words import format_count
 from kubedev.api.selectors import Taint
 from kubedev.core.node_info import NodeInfo
 from kubedev.course.lab09._volume_zone import volume_in_another_zone
@@ -65,10 +66,6 @@ def _with_taints(tainted: Collection[str]) -> list[NodeInfo]:
     ]
 
 
-def _format_count(number: int, noun: str) -> str:
-    return f"{number} {noun}{'' if number == 1 else 's'}"
-
-
 @lesson.add_explorer(
     "one-node",
     cpus=Slider("CPUs for the pod", 1, 8, value=4),
@@ -106,11 +103,11 @@ def three_nodes_explorer(cpus: int, gpus: int, memory: int, tainted: frozenset[s
     decision = run_scheduling_cycle(make_requests(cpus, memory, gpus), nodes)
     verdicts = read_node_fits(decision, nodes)
     request_text = (
-        f"The pod requests {_format_count(cpus, 'CPU')}, {memory} GiB of memory "
-        f"and {_format_count(gpus, 'GPU')}"
+        f"The pod requests {format_count(cpus, 'CPU')}, {memory} GiB of memory "
+        f"and {format_count(gpus, 'GPU')}"
     )
     if feasible := [node.name for node in verdicts if not node.reasons]:
-        title = f"{request_text}, and it fits on {_format_count(len(feasible), 'node')}"
+        title = f"{request_text}, and it fits on {format_count(len(feasible), 'node')}"
         caption = f"One node is enough, so the scheduler puts the pod on {decision.node_name}."
     else:
         title = f"{request_text}, and no node can take it"

@@ -8,6 +8,7 @@ from itertools import groupby, pairwise
 
 import networkx as nx
 
+from kubedev.api._words import join_words
 from kubedev.course.lab15.clusters import gpu_of
 from kubedev.course.lab15.narrowing import SAME_SWITCH, Narrowing, Route
 from kubedev.views.drawing import Canvas, Diagram, Table
@@ -85,8 +86,7 @@ def _mark(route: Route) -> DeviceMark:
 
 
 def _join_names(routes: list[Route]) -> str:
-    *others, last = (route.name for route in routes)
-    return f"{', '.join(others)} and {last}" if others else last
+    return join_words([route.name for route in routes])
 
 
 def _title_and_caption(narrowing: Narrowing) -> tuple[str, str]:

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 
 import networkx as nx
 
+from kubedev.api._words import join_words
 from kubedev.cluster._nvidia.config import PluginConfig
 from kubedev.cluster._nvidia.flags import StartupError
 from kubedev.cluster._nvidia.hardware import GPU, Instance
@@ -73,8 +74,8 @@ def draw_mig(layout: Layout, profile: str, strategy: str) -> Diagram:
             canvas.text(_SIDE + 48, y - 9, need, size=15, color="ink" if met else "unhealthy", bold=True)
             canvas.text(_SIDE + 48, y + 11, found, color="muted")
 
-    *others, last = map(str, wanted.starts)
-    caption = f"A {profile} can only start at memory slice {', '.join(others)}{' or ' * bool(others)}{last}"
+    starts = join_words([str(start) for start in wanted.starts], "or")
+    caption = f"A {profile} can only start at memory slice {starts}"
     if start is not None:
         title = f"A {profile} instance fits at memory slice {start}"
         caption += ". The diagram uses the first position that is open."

@@ -16,6 +16,7 @@ from typing import Any
 from unittest.mock import patch
 
 import kubedev.wire
+from kubedev.api._words import join_words
 from kubedev.course import load_lesson
 from kubedev.course.lab20 import _hidden
 from kubedev.course.lab20._tour import FUNCTIONS, WIRING
@@ -95,7 +96,7 @@ def describe_authors(kubelet_class: type, settle: Callable[..., Any]) -> str:
     if not own:
         return "So far, it only runs our model solutions."
     others = " The other functions are ours." * (len(own) < len(names))
-    return f"You wrote {' and '.join(filter(None, (', '.join(own[:-1]), own[-1])))}.{others}"
+    return f"You wrote {join_words(own)}.{others}"
 
 
 def load_server() -> Any:

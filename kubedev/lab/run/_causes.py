@@ -3,6 +3,7 @@
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 
+from kubedev.api._words import join_words
 from kubedev.api.messages import Answer, Call, run_to_completion
 from kubedev.api.names import CPU, PODS
 from kubedev.api.objects import OwnerReference, Pod
@@ -16,7 +17,6 @@ from kubedev.kubelet.kubelet_state import KubeletState
 from kubedev.kubelet.pod_status import with_pod
 from kubedev.kubelet.pods import PodRecord
 from kubedev.views.diagrams._admission import AdmissionRecord, Turn, without_stale_state
-from kubedev.views.diagrams.numa._findings import join_words
 from kubedev.views.diagrams.numa._reasons import explain, missing_plugin
 
 # With more than eight NUMA nodes, an admission can take a second, so only a few pods are tried.

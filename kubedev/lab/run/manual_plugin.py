@@ -7,6 +7,7 @@ resumes, the plugin serves and registers again if it had done so before (see `_r
 import threading
 from collections.abc import Collection, Iterator, Mapping
 
+from kubedev.api._words import format_count
 from kubedev.api.messages import VERSION, Device, DevicePluginOptions, RegisterRequest, RpcError
 from kubedev.cluster.events import FromKubelet, OnKubelet
 from kubedev.cluster.simulation import ClusterError
@@ -82,7 +83,7 @@ class ManualPlugin:
     def __repr__(self) -> str:
         return (
             f"<ManualPlugin resource={self.resource!r} version={self.version!r} socket={self.socket!r}, "
-            f"{len(self._devices)} device{'' if len(self._devices) == 1 else 's'}>"
+            f"{format_count(len(self._devices), 'device')}>"
         )
 
     @property

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property
 from typing import Any, NamedTuple
 
+from kubedev.api._words import join_words
 from kubedev.api.field_reader import Fields
 from kubedev.api.objects import Pod
 from kubedev.api.types.storage import PersistentVolumeClaim
@@ -64,8 +65,7 @@ class Inventory:
                 f"{KINDS[kind].plural} ({self._kubectl_results[kind].problem})" for kind in missing
             )
             return [Gap(f"kubectl couldn't list {names}, so kubedev can't {task}.", can_change_verdict)]
-        *others, last = missing
-        names = f"{', '.join(others)} or {last}" if others else last
+        names = join_words(missing, "or")
         resources = ",".join(KINDS[kind].short_name for kind in missing)
         advice = f"If your cluster has any, add `{resources}` to the kubectl command that creates the dump."
         return [

@@ -7,6 +7,7 @@ from typing import Any
 
 from nbformat import NotebookNode
 
+from kubedev.api._words import join_words
 from kubedev.tools.slides._pictures import take_pictures
 from kubedev.tools.slides.sections import (
     Section,
@@ -121,7 +122,7 @@ def vote_notes(question: Mapping[str, Any]) -> list[str]:
     letters = [ascii_uppercase[index % 26] for index in range(len(question["choices"]))]
     correct = question["correct"]
     return [
-        f"Let the room think, and then ask for a show of hands for {', '.join(letters[:-1])} and {letters[-1]}.",
+        f"Let the room think, and then ask for a show of hands for {join_words(letters)}.",
         f"The answer is **{letters[correct]}**: {question['choices'][correct]['label']}",
         *(
             f"To those who vote for **{letter}**: {choice['feedback']}"

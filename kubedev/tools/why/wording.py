@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from kubedev.api._words import format_count
 from kubedev.api.selectors import Taint
 from kubedev.core.node_info import HostPort
 
@@ -58,11 +59,6 @@ EVENT_DESCRIPTIONS: Mapping[str, str] = {
     "StorageClassAdd": "a StorageClass is created",
 }
 """Descriptions of cluster events, by the names that the scheduler's metrics use."""
-
-
-def format_count(count: int, noun: str) -> str:
-    """Format a count with its noun, such as `1 node` or `3 nodes`."""
-    return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
 
 
 def abbreviate(names: Sequence[str], limit: int) -> str:

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from kubedev.api._words import join_words
 from kubedev.api.messages import Device
 from kubedev.cluster._nvidia.hardware import without_replica
 from kubedev.core.allocation import DevicesToAllocate, Step
@@ -60,10 +61,10 @@ def _number_word(count: int) -> str:
 
 
 def _numa_nodes_text(nodes: Iterable[int]) -> str:
-    *first, last = [str(node) for node in sorted(set(nodes))] or [""]
-    if not last:
+    names = [str(node) for node in sorted(set(nodes))]
+    if not names:
         return "the NUMA nodes chosen for the container"
-    return f"NUMA nodes {', '.join(first)} and {last}" if first else f"NUMA node {last}"
+    return f"NUMA nodes {join_words(names)}" if len(names) > 1 else f"NUMA node {names[0]}"
 
 
 @dataclass(frozen=True)

@@ -17,6 +17,7 @@ from typing import Any
 
 import networkx as nx
 
+from kubedev.api._words import format_count
 from kubedev.api.messages import HEALTHY, VERSION, Device, RpcError
 from kubedev.cluster.state import KUBELET_SOCKET
 from kubedev.core.registration import DIAL_TIMEOUT
@@ -98,7 +99,7 @@ def _explanations(handshake: Handshake) -> dict[str, str]:
     healthy = len({device.id for device in handshake.devices if device.health == HEALTHY})
     noun = "GPU" if handshake.request.resource_name.endswith("/gpu") else "device"
     noun = "replica" if are_replicas([device.id for device in handshake.devices]) else noun
-    count = f"{healthy} allocatable {noun}{'' if healthy == 1 else 's'}"
+    count = format_count(healthy, f"allocatable {noun}")
     return steps | {"list": f"The first list arrives. The node can now report {count}."}
 
 

@@ -1,9 +1,10 @@
 """Write an admission's title and caption, which say what the kubelet aligned and what it didn't."""
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from functools import partial
 
+from kubedev.api._words import join_words
 from kubedev.api.names import CPU, is_extended_resource_name
 from kubedev.api.objects import Container
 from kubedev.api.qos import QOS_RESOURCES, qos_amounts
@@ -26,11 +27,6 @@ _NOT_PINNED = {
 }
 # A real kubelet took 21 minutes over 255^4 combinations (https://github.com/kubernetes/kubernetes/issues/131738).
 _COMBINATIONS_PER_MINUTE = 200_000_000
-
-
-def join_words(words: Sequence[str]) -> str:
-    """Return "a", "a and b" or "a, b and c"."""
-    return " and ".join(filter(None, (", ".join(words[:-1]), *words[-1:])))
 
 
 def list_placement(turn: Turn) -> str:

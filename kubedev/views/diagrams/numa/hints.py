@@ -5,6 +5,7 @@ A hint is a set of NUMA nodes (a mask) that can satisfy the request, together wi
 
 from collections.abc import Sequence
 
+from kubedev.api._words import join_words
 from kubedev.kubelet.topology.bitmask import nodes_of
 from kubedev.kubelet.topology.hint import TopologyHint
 from kubedev.kubelet.topology.hints import ResourceHints, hints_as_tuple
@@ -173,9 +174,5 @@ def _explain(hardware: Hardware, hints: ResourceHints) -> tuple[str, str]:
         return f"A request for {request} fits, but no mask is preferred", reason
     if len(preferred) == 1:
         return f"For {request}, the only preferred mask is {preferred[0]}", reason
-    names = (
-        f"{', '.join(preferred[:-1])} and {preferred[-1]}"
-        if len(preferred) <= 3
-        else f"{len(preferred)} masks"
-    )
+    names = join_words(preferred) if len(preferred) <= 3 else f"{len(preferred)} masks"
     return f"For {request}, {names} are preferred", reason

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from kubedev.api._words import join_words
 from kubedev.api.messages import HEALTHY
 from kubedev.api.names import CPU
 from kubedev.core.holdings import who_holds
@@ -55,7 +56,7 @@ def nodes_text(nodes: Iterable[int]) -> str:
         return f"{len(names)} NUMA nodes"
     if len(names) < 2:
         return f"NUMA node {names[0]}" if names else "no known NUMA node"
-    return f"NUMA nodes {', '.join(names[:-1])} and {names[-1]}"
+    return f"NUMA nodes {join_words(names)}"
 
 
 @dataclass(frozen=True, slots=True)
