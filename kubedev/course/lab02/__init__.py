@@ -190,9 +190,10 @@ def _draw_plugins(plugins: Mapping[str, Sequence[str]], active: str = "") -> Dia
             color="muted",
         )
     counts = " and ".join(f"{name} has {len(devices)} GPUs" for name, devices in plugins.items())
-    return Diagram(
-        canvas, f"Both plugins register {GPU}. {counts}." + f" The kubelet uses {active}." * bool(active)
-    )
+    title = f"Both plugins register {GPU}. {counts}."
+    if active:
+        title += f" The kubelet uses {active}."
+    return Diagram(canvas, title)
 
 
 @lesson.add_question("same-name")

@@ -65,7 +65,9 @@ def _draw_node(allocation_case: AllocationCase, title: str, *, decided: bool = F
             mark = "taken" if decided and device in story.allocated else story.mark(device)
             canvas.device(center, 84, device, mark, size=36, starred=device in allocation_case.preferred)
     entries = [("free", "available"), ("other", "in use"), ("unhealthy", "unhealthy")]
-    canvas.legend(2, 146, entries + [("taken", "allocated")] * decided)
+    if decided:
+        entries.append(("taken", "allocated"))
+    canvas.legend(2, 146, entries)
     if allocation_case.preferred:
         canvas.icon(11, 172, "star", color="preferred", scale=0.8)
         canvas.text(28, 172, "the plugin's answer", size=13, color="muted")

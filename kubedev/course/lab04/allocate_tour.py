@@ -88,7 +88,7 @@ def allocate_tour_steps() -> list[Step]:
                 _draw(n, ids, response_rows, container_lines),
                 title,
                 caption,
-                tables=tables * (n > 1),
+                tables=tables if n > 1 else [],
                 graph=_graph(n),
             ),
         )

@@ -86,7 +86,9 @@ def _draw_heading(canvas: Canvas, x: float, number: int, text: str, top: float =
 
 
 def _draw_chip(canvas: Canvas, x: float, y: float, hint: TopologyHint, *, picked: bool, dropped: bool) -> Box:
-    label = hint_label(hint, ", ") + " preferred" * hint.preferred
+    label = hint_label(hint, ", ")
+    if hint.preferred:
+        label += " preferred"
     indent = 28 if hint.preferred else 12
     with canvas.unit():
         box = canvas.rect(

@@ -33,12 +33,16 @@ def spec_yaml(containers: Sequence[ContainerSpec], *, images: bool = False) -> s
     lines = []
     for key, kinds in (("initContainers", ("init", "sidecar")), ("containers", ("app",))):
         listed = [container for container in containers if container.kind in kinds]
-        lines += [f"{key}:"] * bool(listed)
+        if listed:
+            lines.append(f"{key}:")
         for name, kind, gpus in listed:
-            lines += [f"  - name: {name}"]
-            lines += [f"    image: example.com/{'trainer' if name == 'main' else name}:1"] * images
-            lines += ["    restartPolicy: Always"] * (kind == "sidecar")
-            lines += ["    resources:", "      limits:", f"        {GPU}: {gpus}"] * bool(gpus)
+            lines.append(f"  - name: {name}")
+            if images:
+                lines.append(f"    image: example.com/{'trainer' if name == 'main' else name}:1")
+            if kind == "sidecar":
+                lines.append("    restartPolicy: Always")
+            if gpus:
+                lines += ["    resources:", "      limits:", f"        {GPU}: {gpus}"]
     return "\n".join(lines)
 
 

@@ -109,9 +109,10 @@ def package(main: Callable[[], object], resource: str, folder: str | Path | None
     }
     target = Path(_temporary_folder().name, main.__name__) if folder is None else Path(folder)
     target = target.expanduser().absolute()
-    for file, text in files.items() if folder is not None else ():
-        if (target / file).exists() and (target / file).read_bytes() != text.encode():
-            raise ValueError(f"{target / file} already exists. Delete it, or choose another folder")
+    if folder is not None:
+        for file, text in files.items():
+            if (target / file).exists() and (target / file).read_bytes() != text.encode():
+                raise ValueError(f"{target / file} already exists. Delete it, or choose another folder")
     target.mkdir(parents=True, exist_ok=True)
     for file, text in files.items():
         (target / file).write_bytes(text.encode())

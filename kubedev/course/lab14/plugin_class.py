@@ -58,7 +58,9 @@ def make_cards() -> Cards:
 def format_as_code(value: object) -> str:
     """Format a value from the student's code as inline code for a sentence, shortened to 300 characters."""
     text = format_value(value, 10_000).replace("`", "'")
-    return f"`{text[:300]}{'…' * (len(text) > 300)}`"
+    if len(text) > 300:
+        text = f"{text[:300]}…"
+    return f"`{text}`"
 
 
 def _check_resource(cls: _PluginClass) -> str | None:
@@ -93,7 +95,9 @@ def _list_problem(plugin: Any, cards: Cards, *, check_health: bool) -> str | Non
     ids = [device["id"] for device in listed]
     if sorted(ids, key=str) != sorted(cards):
         return f"The node has the cards {format_as_code(list(cards))}, but you listed {format_as_code(ids)}."
-    for device in listed if check_health else ():
+    if not check_health:
+        return None
+    for device in listed:
         status = cards[device["id"]]["status"]
         expected = "Healthy" if status == "ok" else "Unhealthy"
         if device["health"] != expected:

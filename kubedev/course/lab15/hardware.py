@@ -38,9 +38,8 @@ def draw_counts() -> Diagram:
             canvas.gpu(x, 198, f"d{index}", "taken" if is_taken else "free")
             if is_taken:
                 canvas.pill(x, 255, "trainer")
-            rows.append(
-                (node, f"d{index}", gpu.model, f"{gpu.memory}Gi", str(gpu.switch), "trainer" * is_taken)
-            )
+            holder = "trainer" if is_taken else ""
+            rows.append((node, f"d{index}", gpu.model, f"{gpu.memory}Gi", str(gpu.switch), holder))
         for switch, group in groupby(zip(gpus, centers, strict=True), lambda pair: pair[0].switch):
             xs = [x for _, x in group]
             bar = canvas.rect(xs[0] - 42, 284, xs[-1] - xs[0] + 84, 32, stroke="edge", radius=8)

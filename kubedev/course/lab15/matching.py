@@ -127,7 +127,12 @@ def _draw_case(case: dict[str, Any], expected: list[str] | None, actual: object)
         canvas.device(x, 66, name, "taken" if name in sizes else "other" if busy else "free", size=36)
         canvas.text(x, 104, f"{gpu['memory']}Gi", bold=True, anchor="middle")
         canvas.text(x, 124, f"switch {gpu['switch']}", size=13, color="muted", anchor="middle")
-        note = f"for ≥ {sizes[name]}Gi" if name in sizes else "in use" * busy
+        if name in sizes:
+            note = f"for ≥ {sizes[name]}Gi"
+        elif busy:
+            note = "in use"
+        else:
+            note = ""
         canvas.text(x, 146, note, size=13, color="muted" if busy else "accent", bold=True, anchor="middle")
     return Diagram(canvas, f"Kubernetes allocates {', then '.join(expected or ['nothing'])}")
 

@@ -79,9 +79,8 @@ def trace_allocation(
     with start_cluster() as cluster:
         if with_trainer:
             start_trainer(cluster)
-        cluster.apply(
-            claim_manifest("gpus", count=count, memory=memory, model=model, match="switch" * same_switch)
-        )
+        attribute = "switch" if same_switch else ""
+        cluster.apply(claim_manifest("gpus", count=count, memory=memory, model=model, match=attribute))
         store = cluster.state.store
         cluster.apply(pod_with_claim("llm", "gpus"))
         taken, gates = allocated_devices(cluster, "llm"), cluster.state.gates
@@ -106,8 +105,12 @@ def trace_allocation(
         search = Search.for_node(allocator, node)
         fits = search.run()
         routes += [_route(search, fits, device, selectors, taken) for _, device in search.devices]
-    rules = (_CLASS, *selectors, *[NOT_IN_USE] * with_trainer, *[SAME_SWITCH] * same_switch)
-    return Narrowing(count, rules, tuple(routes))
+    rules = [_CLASS, *selectors]
+    if with_trainer:
+        rules.append(NOT_IN_USE)
+    if same_switch:
+        rules.append(SAME_SWITCH)
+    return Narrowing(count, tuple(rules), tuple(routes))
 
 
 def _route(

@@ -44,8 +44,11 @@ def _draw_bar(canvas: Canvas, y: float, gpu: str, parts: int = 1) -> None:
     canvas.gpu(46, y, gpu)
     canvas.keep_scale("x", _LEFT, _LEFT + _SCALE * (_TOTAL + 4))
     canvas.rect(_LEFT, y - 22, _SCALE * _TOTAL, 44, fill="panel", stroke="edge", radius=4)
-    for wall in range(10, 10 * parts + 1, 10) if parts > 1 else ():
-        canvas.line((_LEFT + _SCALE * wall, y - 27), (_LEFT + _SCALE * wall, y + 27), color="ink", width=2.5)
+    if parts > 1:
+        for wall in range(10, 10 * parts + 1, 10):
+            canvas.line(
+                (_LEFT + _SCALE * wall, y - 27), (_LEFT + _SCALE * wall, y + 27), color="ink", width=2.5
+            )
 
 
 def _draw_user(

@@ -65,7 +65,7 @@ def draw_sharing(case: SharingCase, chosen: Sequence[str]) -> Diagram:
     }
     for x, heading, note in (
         (50, "2 GPUs", "in the node"),
-        (226, f"{len(rows)} replicas", "as nvidia.com/gpu" + ".shared" * case.renamed),
+        (226, f"{len(rows)} replicas", "as nvidia.com/gpu.shared" if case.renamed else "as nvidia.com/gpu"),
         (404, count_of(len(case.neighbors) + 1, "pod"), "asking for replicas"),
         (862, "The same 2 GPUs", "as the pods see them"),
     ):

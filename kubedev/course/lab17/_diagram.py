@@ -73,7 +73,8 @@ def draw_container(case: ContainerCase, seen: Collection[str] | None = None) -> 
     graph.add_nodes_from(case.allocated, mark="taken")
     nx.add_path(graph, ["kubelet", "containerd", case.runtime, "Container"])
     graph.add_edge("Image", case.runtime)
-    graph.add_edges_from([("Device plugin", "kubelet")] * bool(case.requested))
+    if case.requested:
+        graph.add_edge("Device plugin", "kubelet")
     graph.add_edges_from(("Container", gpu) for gpu in sorted(seen))
     rows = tuple(
         (gpu, *("yes" if gpu in group else "no" for group in (case.allocated, seen))) for gpu in GPUS
@@ -222,7 +223,12 @@ def _draw_plugin(canvas: Canvas, case: ContainerCase, result: Visibility) -> Non
     response = f"{CDI_KIND if case.cdi else VARIABLE}={','.join(case.allocated)}"
     wins = result.source in ("plugin", "CDI")
     canvas.pill(middle, plugin.cy, response, filled=wins, mono=not case.cdi)
-    label = "CDI device from Allocate" if case.cdi else "Allocate response" + ", overridden" * (not wins)
+    if case.cdi:
+        label = "CDI device from Allocate"
+    elif wins:
+        label = "Allocate response"
+    else:
+        label = "Allocate response, overridden"
     canvas.text(middle, 10, label, size=13, color="muted", anchor="middle")
 
 
@@ -300,5 +306,7 @@ def _draw_counts(canvas: Canvas, counted: int, seen: int) -> None:
     color: Color = "free" if counted == seen else "unhealthy"
     canvas.line((panel.x + 14, panel.cy), (panel.right - 14, panel.cy), color="line")
     canvas.circle(panel.cx, panel.cy, 19, fill=color)
-    sign = "M-9 -4h18M-9 4h18" + "M5 -11l-10 22" * (counted != seen)
+    sign = "M-9 -4h18M-9 4h18"
+    if counted != seen:
+        sign += "M5 -11l-10 22"
     canvas.path(sign, stroke="on-accent", stroke_width=2.4, at=(panel.cx, panel.cy))

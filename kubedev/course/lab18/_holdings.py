@@ -37,11 +37,10 @@ def draw_holdings(
             canvas.text(middle + 114, 20, status, color=ink, bold=True, anchor="end")
         for index, x in enumerate(spread(job.pod_count, middle - 122, middle + 122)):
             holder = mine.get(index)
-            for gpu in holder.gpus if holder else ():
-                assert holder is not None
-                canvas.curve(
-                    (x, 88), (gpu_x[holder.node, gpu], _NODES_Y + 10), color=color, width=2, vertical=True
-                )
+            if holder:
+                for gpu in holder.gpus:
+                    end = gpu_x[holder.node, gpu], _NODES_Y + 10
+                    canvas.curve((x, 88), end, color=color, width=2, vertical=True)
             outline = color if holder else "unhealthy" if placed else "edge"
             canvas.rect(x - 38, 40, 76, 48, stroke=outline, radius=8, dashed=not holder)
             canvas.text(x, 55, f"pod {index}", size=13, bold=True, anchor="middle")

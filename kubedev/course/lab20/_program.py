@@ -60,7 +60,8 @@ def my_function(name: str) -> Any:
             print(f"{name} (lab {number}): your version")
             function.is_readers = True
             return function
-    print(f"{name} (lab {number}): {origin}, so this is the model solution{' (hidden)' * hides_solutions()}")
+    hidden = " (hidden)" if hides_solutions() else ""
+    print(f"{name} (lab {number}): {origin}, so this is the model solution{hidden}")
     return _define_model(number, name, namespace)
 
 
@@ -95,7 +96,7 @@ def describe_authors(kubelet_class: type, settle: Callable[..., Any]) -> str:
     own = [f"`{name}`" for name in names if hasattr(parts[name], "is_readers")]
     if not own:
         return "So far, it only runs our model solutions."
-    others = " The other functions are ours." * (len(own) < len(names))
+    others = " The other functions are ours." if len(own) < len(names) else ""
     return f"You wrote {join_words(own)}.{others}"
 
 

@@ -67,7 +67,12 @@ def _describe_pod(name: str, facts: PodFacts | None) -> str:
     if facts is None:
         return f"{name} is gone"
     node, status, devices = facts
-    return f"{name}: {status}" + f" on {node}" * bool(node) + f" with {_list(devices)}" * bool(devices)
+    text = f"{name}: {status}"
+    if node:
+        text += f" on {node}"
+    if devices:
+        text += f" with {_list(devices)}"
+    return text
 
 
 def _list(devices: set[str]) -> str:

@@ -68,10 +68,11 @@ def _size(story: Story) -> tuple[int, ...]:
 def _simpler(story: Story) -> Iterator[Story]:
     """Yield variations of a story, the boldest first."""
     steps = story.steps
-    for kept in combinations(node_names(story.nodes), story.nodes - 1) if story.nodes > 1 else ():
-        names = {"": "", **dict(zip(kept, node_names(story.nodes), strict=False))}
-        moved = (step._replace(node=names[step.node]) for step in steps if step.node in names)
-        yield Story(story.nodes - 1, story.policy, tuple(moved))
+    if story.nodes > 1:
+        for kept in combinations(node_names(story.nodes), story.nodes - 1):
+            names = {"": "", **dict(zip(kept, node_names(story.nodes), strict=False))}
+            moved = (step._replace(node=names[step.node]) for step in steps if step.node in names)
+            yield Story(story.nodes - 1, story.policy, tuple(moved))
     yield Story(1, story.policy, tuple(step._replace(node=step.node and "gpu-node-1") for step in steps))
     yield replace(story, policy="none")
     yield replace(story, steps=tuple(sorted(steps, key=lambda step: step.kind != "start")))

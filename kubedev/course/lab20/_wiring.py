@@ -98,16 +98,17 @@ def _admits(node: _Node, count: int, status: str, among: str = "", *, effects: b
         entries, calls = list(kubelet.entries), kubelet.plugins[node.resource].calls
         admit(kubelet, pod)
         devices, runs = sorted(pod.devices or ()), status == "Running"
+        expected_calls = [devices] if runs else []
         if pod.status != status:
             problem = f"`pod.status` is {_code(pod.status)}, but it should be {_code(status)}."
         elif len(set(devices)) != count * runs or not set(devices) <= set(among.split()):
             wanted = f"hold {count} of {_code(set(among.split()))}" if runs else "stay empty"
             problem = f"`pod.devices` is {_code(pod.devices)}, but it should {wanted}."
-        elif effects and calls != [devices] * runs:
-            problem = f"The calls to `allocate` should be {_code([devices] * runs)}, but were {_code(calls)}."
+        elif effects and calls != expected_calls:
+            problem = f"The calls to `allocate` should be {_code(expected_calls)}, but were {_code(calls)}."
         elif effects and runs and pod.env != _Plugin().allocate(devices):
             problem = f"`pod.env` is {_code(pod.env)}, but the plugin returned {_code(_Plugin().allocate(devices))}."
-        elif effects and not _same_entries(kubelet.entries, entries + [pod.entry()] * runs):
+        elif effects and not _same_entries(kubelet.entries, [*entries, pod.entry()] if runs else entries):
             change = f"gain {_code(pod.entry())}" if runs else "stay as it was"
             problem = f"`self.entries` should {change}, but it's {_code(kubelet.entries)}."
         else:
