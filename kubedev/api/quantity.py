@@ -269,7 +269,8 @@ class Quantity:
         if self.exponent >= 0:
             return format_all_digits(self.mantissa) + ("0" * self.exponent if self.mantissa else "")
         digits = format_all_digits(abs(self.mantissa)).zfill(1 - self.exponent)
-        return f"{'-' * (self.mantissa < 0)}{digits[: self.exponent]}.{digits[self.exponent :]}"
+        sign = "-" if self.mantissa < 0 else ""
+        return f"{sign}{digits[: self.exponent]}.{digits[self.exponent :]}"
 
     def __add__(self, other: "Quantity") -> "Quantity":
         """Return the sum. It has the format of `self`, or that of `other` if `self` is zero. Go: `Add`."""

@@ -68,7 +68,9 @@ class PodGroup:
 
     def numbered_pods(self, pod: Pod) -> Iterator[Pod]:
         """Yield the group's pods, each a numbered copy of `pod`."""
-        for numbers in product(*self.indexes.values()) if self.count else ():
+        if not self.count:
+            return
+        for numbers in product(*self.indexes.values()):
             name = "-".join((self.name, *map(str, numbers)))
             index_labels = {
                 key: str(number) for key, number in zip(self.indexes, numbers, strict=True) if "/" in key

@@ -69,7 +69,8 @@ def strict_problems(manifest: Manifest, gates: Collection[str]) -> Problems:
                 yield unsupported(fields.path_of(key), value, choices)
             elif value and field.type in NAME_FORMATS:
                 yield from invalid_each(fields.path_of(key), value, NAME_FORMATS[field.type](value))
-        yield from CHECKS[type_name](fields) if type_name in CHECKS else ()
+        if type_name in CHECKS:
+            yield from CHECKS[type_name](fields)
     if kind in (*CONTROLLED_KINDS, "CronJob"):
         yield from _workload_problems(Workload.parse(manifest), gates)
     elif kind == "Service" and not Fields.of(manifest).has("spec"):
@@ -270,7 +271,8 @@ def _port_problems(fields: Fields, key: str) -> Problems:
 def _container_problems(container: Fields) -> Problems:
     yield from _duplicates(ports := container.children("ports"), "name")
     for port in ports:
-        yield from _port_problems(port, "name") if port.text("name") else ()
+        if port.text("name"):
+            yield from _port_problems(port, "name")
 
 
 def _service_problems(spec: Fields) -> Problems:
@@ -283,7 +285,8 @@ def _service_problems(spec: Fields) -> Problems:
         if len(ports) > 1 and not port.text("name"):
             yield required(port.path_of("name"))
         yield from _port_problems(port, "port")
-        yield from _port_problems(port, "targetPort") if port.values.get("targetPort") else ()
+        if port.values.get("targetPort"):
+            yield from _port_problems(port, "targetPort")
         if (number := port.integer("nodePort")) and service_type == "ClusterIP":
             yield forbidden(port.path_of("nodePort"), "may not be used when `type` is 'ClusterIP'")
         elif number and number not in NODE_PORTS:

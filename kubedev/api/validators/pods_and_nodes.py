@@ -241,7 +241,8 @@ def resource_name_problems(name: str, field: str, is_pod_level: bool = False) ->
         problems.append(invalid(field, name, "must be a standard resource type or fully qualified"))
     yield from problems
     if is_pod_level:
-        yield from () if problems else pod_level.name_problems(name, field)
+        if not problems:
+            yield from pod_level.name_problems(name, field)
     elif "/" not in name:
         if not is_container_resource:
             detail = "must be a standard resource for containers"

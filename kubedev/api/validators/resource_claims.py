@@ -226,8 +226,9 @@ def reference_problems(
         detail += " or the name of a request and a subrequest separated by '/'"
     for i, name in enumerate(requests):
         parts = name.split("/") if DRA_V1BETA2 in gates else [name]
-        for part in parts if len(parts) <= 2 else ():
-            yield from dns_label_field_problems(part, f"{path}[{i}]")
+        if len(parts) <= 2:
+            for part in parts:
+                yield from dns_label_field_problems(part, f"{path}[{i}]")
         if name not in known_names:
             yield invalid(f"{path}[{i}]", name, detail)
     yield from too_many_problems(requests, MAX_REQUESTS, path)

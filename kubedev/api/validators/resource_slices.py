@@ -41,8 +41,9 @@ def slice_problems(resource_slice: ResourceSlice, gates: Collection[str] = ()) -
         yield required("spec.pool.name")
     elif len(pool.name) > MAX_POOL_NAME_LENGTH:
         yield too_long("spec.pool.name", MAX_POOL_NAME_LENGTH)
-    for part in pool.name.split("/") if pool.name else ():
-        yield from invalid_each("spec.pool.name", part, names.dns_subdomain_problems(part))
+    if pool.name:
+        for part in pool.name.split("/"):
+            yield from invalid_each("spec.pool.name", part, names.dns_subdomain_problems(part))
     if pool.resource_slice_count <= 0:
         detail = "must be greater than zero"
         yield invalid("spec.pool.resourceSliceCount", pool.resource_slice_count, detail)
