@@ -28,7 +28,9 @@ def plugin_source(cls: type) -> str:
         name: value for base in cls.__mro__ for f in _methods(base) for name, value in f.__globals__.items()
     }
     preamble = [_definition(cls.__name__, name, namespace.get(name)) for name in used]
-    return "\n\n".join(["\n".join(preamble)] * bool(preamble) + parts) + "\n"
+    if preamble:
+        parts.insert(0, "\n".join(preamble))
+    return "\n\n".join(parts) + "\n"
 
 
 def program_source(main: Callable[..., object], replacements: Mapping[ModuleType, str]) -> str:
@@ -90,7 +92,7 @@ def _global_names(code: CodeType) -> Iterator[str]:
 def _definition(used_by: str, name: str, value: object) -> str:
     """Return the import or assignment that defines a name. `used_by` names the class or function that needs it."""
     if inspect.ismodule(value):
-        return f"import {value.__name__}" + f" as {name}" * (name != value.__name__)
+        return f"import {name}" if name == value.__name__ else f"import {value.__name__} as {name}"
     module = getattr(value, "__module__", "__main__")
     if getattr(value, "__name__", "") == name and module != "__main__":
         # Prefer the public name, such as pathlib instead of pathlib._local.

@@ -8,6 +8,7 @@ for concurrent calls. `calls.PlannedCall` lists the labels.
 import re
 from collections.abc import Iterator
 
+from kubedev.api._words import format_count
 from kubedev.api.messages import AllocateRequest, AllocateResponse, ContainerAllocateResponse
 from kubedev.deviceplugin.checks._coverage import describe_omission
 from kubedev.deviceplugin.checks.check import (
@@ -160,10 +161,9 @@ def _check_response_count(observed: Observations) -> Finding:
         requested, returned = len(request.container_requests), len(answer.container_responses)
         if requested == returned:
             continue
-        text = (
-            f"{_describe_call(call_result)} for {requested} container{'s' * (requested > 1)} "
-            f"returned {returned} response{'s' * (returned != 1)}"
-        )
+        containers = "containers" if requested > 1 else "container"
+        responses = format_count(returned, "response")
+        text = f"{_describe_call(call_result)} for {requested} {containers} returned {responses}"
         if requested > 1:  # A real kubelet asks for one container at a time.
             finding = finding or warning(text)
         elif not returned:
