@@ -102,12 +102,13 @@ def pre_score(
     states: dict[str, Any] = {}
     skipped: list[str] = []
     pre_scorers = framework.at("pre_score")
-    for plugin in framework.at("score") if framework.order else ():
-        if hasattr(plugin, "pre_score") and plugin not in pre_scorers:
-            if plugin.name not in WORKS_WITHOUT_PRE_SCORE:
-                text = f'reading "PreScore{plugin.name}" from cycleState: not found'
-                raise ScoreError(f'running Score plugins: plugin "{plugin.name}" failed with: {text}')
-            pre_scorers = (*pre_scorers, plugin)
+    if framework.order:
+        for plugin in framework.at("score"):
+            if hasattr(plugin, "pre_score") and plugin not in pre_scorers:
+                if plugin.name not in WORKS_WITHOUT_PRE_SCORE:
+                    text = f'reading "PreScore{plugin.name}" from cycleState: not found'
+                    raise ScoreError(f'running Score plugins: plugin "{plugin.name}" failed with: {text}')
+                pre_scorers = (*pre_scorers, plugin)
     for plugin in pre_scorers:
         states[plugin.name], status = ask(plugin, pod, nodes, context)
         if status.is_skip:

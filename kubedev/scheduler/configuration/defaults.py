@@ -146,8 +146,8 @@ def merge_plugin_set(default: list[Values], custom: Values) -> Values:
     index = {plugin["name"]: i for i, plugin in enumerate(custom_enabled)}
     enabled: list[Values] = []
     replaced = set()
-    for plugin in [] if "*" in disabled_names else default:
-        if plugin["name"] in disabled_names:
+    for plugin in default:
+        if "*" in disabled_names or plugin["name"] in disabled_names:
             continue
         custom_index = index.get(plugin["name"])
         enabled.append(plugin if custom_index is None else custom_enabled[custom_index])

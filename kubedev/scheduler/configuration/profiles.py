@@ -83,8 +83,9 @@ def make_profile(profile: Values, percentage: int, registry: Registry) -> Framew
         if name in registry:
             instances[name] = make_plugin(name, registry[name], args.get(name))
     names = {point: explicit_plugins(point, plugin_sets[point], instances, registry) for point in BUILD_ORDER}
-    for point in BUILD_ORDER if multi_point else ():
-        names[point] = expand_multi_point(point, plugin_sets[point], multi_point, registry)
+    if multi_point:
+        for point in BUILD_ORDER:
+            names[point] = expand_multi_point(point, plugin_sets[point], multi_point, registry)
     scheduler = quote(profile["schedulerName"])
     if len(names["queueSort"]) != 1:
         message = "only one queue sort plugin required for profile with scheduler name"

@@ -333,8 +333,9 @@ class Search:
                     (candidate.id, StepOutcome.CONSTRAINED if mismatch else StepOutcome.TOO_FEW, mismatch)
                 )
         too_few = sum(outcome is StepOutcome.TOO_FEW for _, outcome, _ in outcomes) < needed
-        for step in outcomes if too_few else ():
-            self.record_step(request_data, *step)
+        if too_few:
+            for step in outcomes:
+                self.record_step(request_data, *step)
         return too_few
 
     def find_constraint_mismatch(

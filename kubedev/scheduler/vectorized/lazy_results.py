@@ -64,8 +64,9 @@ class LazyNodeToStatus(LazyValue, NodeToStatus):
         """Return how many nodes were rejected for each reason, such as `{"Insufficient cpu": 3}`."""
         counts: Counter[str] = Counter()
         for status, count in self.statuses:
-            for reason in status.reasons if count else ():
-                counts[reason] += count
+            if count:
+                for reason in status.reasons:
+                    counts[reason] += count
         return counts
 
     def nodes_for_status_code(self, node_infos: Sequence[NodeInfo], code: Code) -> tuple[NodeInfo, ...]:
