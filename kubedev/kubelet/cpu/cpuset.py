@@ -25,8 +25,10 @@ class CPUSetError(KubedevError, ValueError):
 
 def parse_cpus(text: str) -> CPUSet:
     """Parse a list of CPUs and CPU ranges. An empty string gives the empty set."""
+    if not text:
+        return frozenset()
     cpus: set[int] = set()
-    for part in text.split(",") if text else ():
+    for part in text.split(","):
         first, dash, last = part.partition("-")
         start = _number(first)
         end = _number(last) if dash else start

@@ -55,7 +55,9 @@ def _pod_violations(pod: Pod, stats: PodStats) -> Iterator[str]:
 
 def _container_violations(pod: Pod, stats: PodStats, image_fs: bool) -> Iterator[str]:
     limits = {c.name: c.limits[EPHEMERAL_STORAGE] for c in pod.containers if EPHEMERAL_STORAGE in c.limits}
-    for container in stats.containers if limits else ():
+    if not limits:
+        return
+    for container in stats.containers:
         used = fs_bytes(container.logs) + (0 if image_fs else fs_bytes(container.rootfs))
         limit = limits.get(container.name, Quantity())
         if limit.value() and _bytes(used) > limit:
