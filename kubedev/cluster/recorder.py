@@ -248,7 +248,7 @@ class Recording:
         if old is None:
             message = f"Node {name} event: Registered Node {name} in Controller"
             self._emit_for_node(name, NORMAL, "RegisteredNode", message, NODE_CONTROLLER)
-        old_statuses = {condition.type: condition.status for condition in (old.conditions if old else ())}
+        old_statuses = {condition.type: condition.status for condition in old.conditions} if old else {}
         for condition in node.conditions:
             reason = NODE_CONDITION_REASONS.get((condition.type, condition.status))
             if reason and old_statuses.get(condition.type, "False") != condition.status:

@@ -296,7 +296,9 @@ class ClusterState:
         }
         for chunk in chunks_of(self.containers):
             uids, starting = _summarize(IdentityKey(chunk))
-            for key, c in chunk.items() if starting or not changing.isdisjoint(uids) else ():
+            if not starting and changing.isdisjoint(uids):
+                continue
+            for key, c in chunk.items():
                 if key in starting or (c.phase == "running" and c.pod_uid in changing and self.ends(c)):
                     name = pod.name if (pod := self.store.pods.get(c.pod_uid)) else c.pod_uid
                     operations.append(f"container {c.name} of pod {name} ({c.phase})")

@@ -50,8 +50,9 @@ def select(state: ClusterState, pod: Pod, container: str) -> tuple[str, str]:
 
 def read_config(state: ClusterState, pod: Pod, container: str, path: str) -> str | None:
     """Return the text of a file in the plugin's container, or None if there is none. Raises StartupError."""
-    for init in pod.init_containers if state._revision >= _revisions.CONFIG_MANAGER else ():
-        target = _env(pod, init.name).get("CONFIG_FILE_DST", "")
-        if runs_in(pod, init.name) and posixpath.normpath(target) == posixpath.normpath(path):
-            return select(state, pod, init.name)[1]
+    if state._revision >= _revisions.CONFIG_MANAGER:
+        for init in pod.init_containers:
+            target = _env(pod, init.name).get("CONFIG_FILE_DST", "")
+            if runs_in(pod, init.name) and posixpath.normpath(target) == posixpath.normpath(path):
+                return select(state, pod, init.name)[1]
     return read_file(state.store, pod, container, path)

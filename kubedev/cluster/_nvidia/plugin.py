@@ -81,7 +81,8 @@ def list_devices(gpus: Sequence[GPU], config: PluginConfig) -> dict[str, tuple[D
 
 def unmatched_resources(listed: Collection[str], config: PluginConfig) -> list[str]:
     """Return the names in the time-slicing settings that the plugin skipped, given the resources that it lists."""
-    return [name for name in config.replicas if name + ".shared" * config.rename_by_default not in listed]
+    suffix = ".shared" if config.rename_by_default else ""
+    return [name for name in config.replicas if name + suffix not in listed]
 
 
 def socket_name(resource: str) -> str:

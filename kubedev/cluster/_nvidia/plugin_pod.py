@@ -179,9 +179,10 @@ def _find_devices(
         raise StartupError(
             f"error starting plugins: {_NO_PLUGINS}: error building device map: {error}"
         ) from None
-    for name in unmatched_resources(devices, config) if devices else ():
-        skipped = f"Time-slicing skips {name}, because this node has no such resource."
-        lines.append(_note(f"{skipped} The plugin offers {', '.join(devices)}."))
+    if devices:
+        for name in unmatched_resources(devices, config):
+            skipped = f"Time-slicing skips {name}, because this node has no such resource."
+            lines.append(_note(f"{skipped} The plugin offers {', '.join(devices)}."))
     return devices
 
 

@@ -49,8 +49,10 @@ def ls(arguments: Sequence[str], state: ClusterState, pod: Pod, container: Conta
     if not paths or not re.fullmatch("(-[1lah]+)*", flags):
         return None
     if len(paths) == 1 and (files := _folder(paths[0], state, pod, container)):
-        files |= dict.fromkeys((".", "..") if "a" in flags else (), FOLDER)
-        return Outcome(out="total 0\n" * ("l" in flags) + _listing(files, flags))
+        if "a" in flags:
+            files |= dict.fromkeys((".", ".."), FOLDER)
+        header = "total 0\n" if "l" in flags else ""
+        return Outcome(out=header + _listing(files, flags))
     found, errors = {}, ""
     for path in paths:
         folder, name = posixpath.split(path)

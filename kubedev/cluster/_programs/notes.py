@@ -23,8 +23,10 @@ def program_notes(pod: Pod, state: ClusterState) -> Iterator[str]:
     for containers in (tuple(c for c in pod.init_containers if not c.restartable), pod.containers):
         notes = [note for container in containers if (note := _note(pod, container, state))]
         yield from notes[:1]
-    sidecars = [container for container in pod.init_containers if container.restartable]
-    for container in (*sidecars, *(pod.containers if pod.restart_policy == "Always" else ())):
+    always_restarted = [container for container in pod.init_containers if container.restartable]
+    if pod.restart_policy == "Always":
+        always_restarted += pod.containers
+    for container in always_restarted:
         if _only_starts_a_prompt(pod, container):
             yield (
                 f'Container "{container.name}" has no program to run, so on a real cluster it would exit at once and '

@@ -193,7 +193,10 @@ def _log_stand_in(state: ClusterState, pod: Pod, key: Key, reason: str) -> Clust
 
 def _print(state: ClusterState, key: Key, out: str, err: str) -> ClusterState:
     container, process = state.containers[key], _process(state, key)
-    text = out * process.logged[0] + err * process.logged[1]
+    logs_out, logs_err = process.logged
+    text = out if logs_out else ""
+    if logs_err:
+        text += err
     if text and process.open_line and container.log:
         text = container.log[-1] + text
         state = with_container(state, *key, log=container.log[:-1], log_times=container.log_times[:-1])

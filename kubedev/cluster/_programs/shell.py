@@ -121,7 +121,9 @@ class Shell:
                 option = _LONG_OPTIONS.get(words.pop(0)) if letter == "o" and words else letter
                 if option is None or option not in allowed:
                     raise NotUnderstoodError(" ".join((self.name, *arguments)))
-                self.options = self.options.replace(option, "") + option * (word[0] == "-")
+                self.options = self.options.replace(option, "")
+                if word.startswith("-"):
+                    self.options += option
         return words
 
     def _run_script(self, script: str) -> Steps[int]:

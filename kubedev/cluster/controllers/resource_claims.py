@@ -110,9 +110,10 @@ def sync_pod(state: ClusterState, pod: Pod) -> ClusterState:
     if statuses != pod.resource_claim_statuses:
         pod = replace(pod, resource_claim_statuses=statuses)
         state = write(state, pod)
-    for _, claim in claims_in_spec(state, pod) if pod.node_name else ():
-        if claim.allocation is not None and not is_reserved_for(pod, claim):
-            state = write(state, with_reservation(claim, pod))
+    if pod.node_name:
+        for _, claim in claims_in_spec(state, pod):
+            if claim.allocation is not None and not is_reserved_for(pod, claim):
+                state = write(state, with_reservation(claim, pod))
     return state
 
 

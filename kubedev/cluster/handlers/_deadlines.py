@@ -11,7 +11,9 @@ from kubedev.kubelet.events import DeadlinePassed
 
 def _deadlines(state: ClusterState) -> Iterator[tuple[Pod, float]]:
     """Yield each active pod that has a deadline, which counts from when its kubelet first saw it."""
-    for pod in state.store.pods.values() if state._revision >= _revisions.POD_DEADLINES else ():
+    if state._revision < _revisions.POD_DEADLINES:
+        return
+    for pod in state.store.pods.values():
         seconds = (pod.manifest.get("spec") or {}).get("activeDeadlineSeconds")
         if (
             isinstance(seconds, int | float)

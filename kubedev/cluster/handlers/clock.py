@@ -60,7 +60,9 @@ def _count_skipped_restarts(state: ClusterState) -> ClusterState:
     """Add the restarts that crashing containers missed because the clock jumped, so that their counts are right."""
     for kubelet in state.kubelets.values():
         for uid, record in kubelet.pods.items():
-            for name, back_off in record.back_offs if record.reason == "CrashLoopBackOff" else ():
+            if record.reason != "CrashLoopBackOff":
+                continue
+            for name, back_off in record.back_offs:
                 container = state.containers.get((uid, name))
                 if container and container.phase == "ended" and back_off.wait == MAX_BACK_OFF:
                     late = state.now - back_off.ended - back_off.wait
