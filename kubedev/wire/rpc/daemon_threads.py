@@ -59,8 +59,9 @@ class DaemonThreads(Executor):
         """Wait for all calls, including the queued ones."""
         with self._lock:
             threads = list(self._threads)
-        for thread in threads if wait else ():
-            thread.join()
+        if wait:
+            for thread in threads:
+                thread.join()
 
     def _work(self, run: Callable[[], None]) -> None:
         while True:
