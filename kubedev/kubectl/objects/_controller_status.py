@@ -89,20 +89,23 @@ def controller_status(workload: Workload, state: ClusterState) -> Json:
         case _:
             optional["fullyLabeledReplicas"] = len(active)
     optional["conditions"] = conditions_to_json(progress.conditions)
-    for condition in optional["conditions"] if workload.kind == "Deployment" else ():
-        is_progressing = condition["type"] == "Progressing"
-        condition["lastUpdateTime"] = (
-            timestamp(progress.progressed_at) if is_progressing else condition["lastTransitionTime"]
-        )
+    if workload.kind == "Deployment":
+        for condition in optional["conditions"]:
+            is_progressing = condition["type"] == "Progressing"
+            condition["lastUpdateTime"] = (
+                timestamp(progress.progressed_at) if is_progressing else condition["lastTransitionTime"]
+            )
     return status | {name: value for name, value in optional.items() if value}
 
 
 def pile_up_notes(items: Iterable[Json], state: ClusterState) -> Iterator[str]:
     """Yield a note for each owner of these objects that has stopped replacing its failed pods."""
     progress = state.controllers.progress if state.controllers else {}
+    if not progress:
+        return
     owners = {
         (owner["kind"], dig(item, "metadata.namespace", ""), owner["name"]): None
-        for item in (items if progress else ())
+        for item in items
         for owner in dig(item, "metadata.ownerReferences", [])
         if item["kind"] == "Pod"
     }

@@ -167,9 +167,10 @@ def _body(obj: Object, manifest: Json, state: ClusterState) -> Json:
                 {"protocol": "TCP", "targetPort": dig(port, "port"), **port}
                 for port in dig(spec, "ports", [])
             ]
-            for port in ports if spec.get("type") in ("NodePort", "LoadBalancer") else ():
-                seed = fnv_32a(f"{obj.namespace}/{obj.name}:{port.get('port')}")  # A real one is random.
-                port["nodePort"] = port.get("nodePort") or NODE_PORTS[seed % len(NODE_PORTS)]
+            if spec.get("type") in ("NodePort", "LoadBalancer"):
+                for port in ports:
+                    seed = fnv_32a(f"{obj.namespace}/{obj.name}:{port.get('port')}")  # A real one is random.
+                    port["nodePort"] = port.get("nodePort") or NODE_PORTS[seed % len(NODE_PORTS)]
             return {
                 "spec": {"type": "ClusterIP", **spec, "ports": ports, "selector": to_json_value(obj.selector)}
             }

@@ -103,7 +103,9 @@ def resources(client: Client, arguments: Arguments, stdin: str) -> str:
 
 def _amounts(text: str) -> Iterator[tuple[str, str]]:
     """Parse a list such as `cpu=2,nvidia.com/gpu=1`."""
-    for part in text.split(",") if text else ():
+    if not text:
+        return
+    for part in text.split(","):
         if part.count("=") != 1:
             raise KubectlError(f"error: Invalid argument syntax {part}, expected <resource>=<value>")
         name, amount = part.split("=")

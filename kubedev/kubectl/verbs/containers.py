@@ -185,7 +185,13 @@ def _run(words: list[str], state: ClusterState, pod: Pod, container: ContainerSt
     if code:
         hint = _failure_hint(done[-1][0]) if done and done[-1][1].status else ""
         raise KubectlError(f"{err}command terminated with exit code {code}", hint, output=output + out)
-    return output + "".join(one.out * call.logged[0] + one.err * call.logged[1] for call, one in done)
+    for call, outcome in done:
+        logs_out, logs_err = call.logged
+        if logs_out:
+            output += outcome.out
+        if logs_err:
+            output += outcome.err
+    return output
 
 
 def _doubts(done: list[tuple[Call, Outcome]], pod: Pod, container: ContainerState) -> Iterator[str]:
