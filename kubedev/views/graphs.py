@@ -103,7 +103,7 @@ def _device_name(node: str, device: str, resource: str, state: DeviceManagerStat
         for name, resource_devices in state.all_devices.items()
         if device in resource_devices and name != resource
     ]
-    return f"device {node} {device}" + f" ({resource})" * bool(others)
+    return f"device {node} {device} ({resource})" if others else f"device {node} {device}"
 
 
 def life_cycle_graph(transitions: Mapping[tuple[str, str], str]) -> "nx.MultiDiGraph":
@@ -175,7 +175,9 @@ def machine_graph(config: KubeletConfig, devices: DeviceManagerState | None = No
     for node in config.numa.nodes:
         if not graph.in_degree(f"NUMA node {node}"):
             graph.add_edge("machine", f"NUMA node {node}")
-    for resource, resource_devices in (devices.all_devices if devices else {}).items():
+    if not devices:
+        return graph
+    for resource, resource_devices in devices.all_devices.items():
         for device in resource_devices.values():
             name = f"device {device.id}"
             graph.add_node(name, kind="device", resource=resource, health=device.health)

@@ -201,19 +201,23 @@ def _rect(x: float, y: float, width: float, height: float, radius: float, style:
 
 
 def _text(text: str, x: float, y: float, style: str, anchor: str = "start") -> str:
-    position = f' x="{_number(x)}"' * bool(x) + f' y="{_number(y)}"' * bool(y)
+    position = f' x="{_number(x)}"' if x else ""
+    if y:
+        position += f' y="{_number(y)}"'
     anchor_attribute = "" if anchor == "start" else f' text-anchor="{anchor}"'
     return f'<text{position}{anchor_attribute} class="{style}">{escape(text, quote=False)}</text>'
 
 
 def _text_class(mark: Text) -> str:
-    names = (
-        [f"t-{mark.tone}"]
-        + ["b"] * mark.bold
-        + ["m"] * mark.mono
-        + ["h"] * (mark.size == SIZE_HEADING)
-        + ["x"] * (mark.size == SIZE_TITLE)
-    )
+    names = [f"t-{mark.tone}"]
+    if mark.bold:
+        names.append("b")
+    if mark.mono:
+        names.append("m")
+    if mark.size == SIZE_HEADING:
+        names.append("h")
+    if mark.size == SIZE_TITLE:
+        names.append("x")
     return " ".join(names)
 
 
@@ -226,7 +230,7 @@ def _box(mark: Box) -> str:
     out = _rect(0, 0, mark.width, mark.height, RADIUS_BOX if mark.height > 40 else 8, f"box {mark.look}")
     rows = [(mark.title, "m" if mark.mono else "b")] + [(line, "t-muted") for line in mark.lines]
     if mark.look in ("dead", "impossible", "muted"):
-        rows[0] = (mark.title, "t-muted" + " m" * mark.mono)
+        rows[0] = (mark.title, "t-muted m" if mark.mono else "t-muted")
     if mark.look == "preferred":
         rows[0] = (mark.title, "t-preferred b")
     step = 20
@@ -283,7 +287,9 @@ def hatch_path(size: float) -> str:
 
 
 def _line(mark: Line) -> str:
-    style = {"lit": "way"}.get(mark.look, mark.look) + " dash" * mark.dashed
+    style = {"lit": "way"}.get(mark.look, mark.look)
+    if mark.dashed:
+        style += " dash"
     points = list(mark.points)
     head = ""
     if mark.arrow:

@@ -212,7 +212,9 @@ def _draw_steps(canvas: Canvas, story: AllocationStory, flow: DeviceFlow, alloca
     )
     middles = push_apart([y for y, _, _ in pills], [28] * len(pills), [1] * len(pills))
     for (_, number, step), y in zip(pills, middles, strict=True):
-        label = f"{number}. " * (len(pills) > 1) + story.step_label(step)
+        label = story.step_label(step)
+        if len(pills) > 1:
+            label = f"{number}. {label}"
         color = step.rule if step.rule in ("preferred", "reusable") else "accent"
         canvas.pill(flow.ribbon_midpoint(allocated, step.taken)[0], y, label, color=color)
 

@@ -285,7 +285,8 @@ class AllocationStory:
                 "unaligned": f"from {_numa_nodes_text(n for device in step.taken for n in self.numa_nodes(device))}",
                 "no affinity": f"from the {noun}s whose NUMA node is unknown",
             }[step.rule]
-        return f"{subject} takes {count}{' more' * (step is not self.steps[0])} {source}."
+        more = "" if step is self.steps[0] else " more"
+        return f"{subject} takes {count}{more} {source}."
 
     def why_rejected(self) -> str:
         """Explain the decision's error in one sentence."""
@@ -294,7 +295,7 @@ class AllocationStory:
             return f"The kubelet picked {list_devices(sets.taken, noun)}, but the `Allocate` call failed."
         if self._last_rule == "available":
             missing = count_of(
-                self.decision.request.required - len(sets.taken), f"{'more ' * bool(sets.taken)}{noun}"
+                self.decision.request.required - len(sets.taken), f"more {noun}" if sets.taken else noun
             )
             count = len(sets.available)
             how_many = {0: "none are", 1: "only 1 is"}.get(count, f"only {count} are")

@@ -35,12 +35,14 @@ def read_cpusets(kubelet: KubeletState) -> list[ContainerCPUs]:
     """Return the cpuset of each app container and sidecar in the node's active pods."""
     found = []
     for uid, record in kubelet.pods.items():
+        if not record.active:
+            continue
         pod = record.pod
         containers = [
             *(init_container for init_container in pod.init_containers if init_container.restartable),
             *pod.containers,
         ]
-        for container in containers if record.active else ():
+        for container in containers:
             name = pod.name if len(containers) == 1 else f"{pod.name}/{container.name}"
             exclusive = kubelet.cpus.assigned(uid, container.name) is not None
             found.append(ContainerCPUs(uid, name, kubelet.cpuset(uid, container.name), exclusive))
@@ -93,10 +95,12 @@ def draw_cpusets(
         _draw_grid(canvas, left, kubelet, rows[:_MAX_ROWS], pod_uid, height - 8)
 
     legend = [("accent-flow", "shared")] if any(not row.exclusive for row in rows) else []
-    legend += [("taken", "exclusive")] * any(row.exclusive and row.pod_uid == pod_uid for row in rows)
-    others_label = "exclusive to another pod" if pod_uid else "exclusive"
-    legend += [("other", others_label)] * any(row.exclusive and row.pod_uid != pod_uid for row in rows)
-    legend += [("unknown", "reserved for the system")] * bool(kubelet.cpus.policy)
+    if any(row.exclusive and row.pod_uid == pod_uid for row in rows):
+        legend.append(("taken", "exclusive"))
+    if any(row.exclusive and row.pod_uid != pod_uid for row in rows):
+        legend.append(("other", "exclusive to another pod" if pod_uid else "exclusive"))
+    if kubelet.cpus.policy:
+        legend.append(("unknown", "reserved for the system"))
     with canvas.part("grid"), canvas.unit():
         legend_box = canvas.legend(left + 4, height + 18, legend)
         if partly_owned_cores(kubelet, pod_uid):

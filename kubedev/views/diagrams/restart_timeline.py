@@ -194,8 +194,10 @@ def _draw_pod(canvas: Canvas, restart: Restart, pod: PodOutcome, columns: int, y
     if columns > 3:
         if pod.error:
             label = "rejected, and stays Failed" if columns > 4 else "rejected"
+        elif columns > 4:
+            label = "admitted, starts again" if restart.reboot else "admitted, keeps running"
         else:
-            label = "admitted" + (", starts again" if restart.reboot else ", keeps running") * (columns > 4)
+            label = "admitted"
         _draw_bar(canvas, y, 3, 5, columns, f"  {label}", "unhealthy" if pod.error else "free")
         canvas.verdict(_COLUMN_EDGES[3], y, good=not pod.error)
 

@@ -39,7 +39,9 @@ def summarize(action: Mapping[str, Any], before: ClusterState, after: ClusterSta
     ]
     if len(others) > _MAX_NAMED:
         others = [ui_text("did.pods", count=len(others))]
-    return " ".join([first, *others, *[ui_text("did.back")] * (len(messages) > 1)])
+    if len(messages) > 1:
+        others.append(ui_text("did.back"))
+    return " ".join([first, *others])
 
 
 def _outcome(

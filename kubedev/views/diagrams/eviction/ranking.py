@@ -193,6 +193,8 @@ def _graph(ranking: Ranking) -> "nx.DiGraph[str]":
     for layer, group in enumerate(groups):
         for ranked_pod in group:
             graph.add_node(name(ranked_pod), kind="pod", layer=layer)
-            for before in groups[layer - 1] if layer else ():
+            if layer == 0:
+                continue
+            for before in groups[layer - 1]:
                 graph.add_edge(name(before), name(ranked_pod), rule=ranking.compare(before, ranked_pod).key)
     return graph

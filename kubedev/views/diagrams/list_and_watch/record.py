@@ -112,8 +112,9 @@ class ResourceRecord:
 def device_labels(moments: Sequence[Moment]) -> dict[str, str]:
     """Return a number for each device whose ID is too long to draw. A replica gets a label such as `1::0`."""
     numbers = number_devices(dict.fromkeys(device.id for moment in moments for device in moment.devices))
-    replicas = are_replicas(numbers)
-    return {device: number + device[device.find("::") :] * replicas for device, number in numbers.items()}
+    if not are_replicas(numbers):
+        return numbers
+    return {device: number + device[device.find("::") :] for device, number in numbers.items()}
 
 
 def read_record(history: History, node: str, resource: str = "") -> ResourceRecord:

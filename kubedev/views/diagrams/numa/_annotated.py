@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
+from kubedev.api._words import format_count
 from kubedev.api.names import CPU
 from kubedev.views.diagrams.numa.hardware import draw_hardware
 from kubedev.views.diagrams.numa.machine import Component, Hardware, count_text, resource_label
@@ -66,7 +67,8 @@ def _draw_supply(
     """Say how many of a NUMA node's CPUs or devices are free, and who has the others."""
     resource = components[0].resource
     free = sum(component.mark == "free" for component in components)
-    heading = f"{free or 'No'} free {resource_label(resource)}{'s' * (free != 1)}"
+    noun = f"free {resource_label(resource)}"
+    heading = format_count(free, noun) if free else f"No {noun}s"
     color: Color = "free" if free else "unhealthy" if needed else "ink"
     statuses = {component.status for component in components}
     notes = [f"The pod needs {needed}."] if needed and free else []

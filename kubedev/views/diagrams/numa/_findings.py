@@ -35,7 +35,8 @@ def list_placement(turn: Turn) -> str:
     for resource in sorted({one.resource for one in got}, key=resource_order):
         own = [one for one in got if one.resource == resource]
         where = nodes_text({node for one in own for node in one.nodes})
-        where += " or an unknown one" * (len({bool(one.nodes) for one in own}) > 1)
+        if len({bool(one.nodes) for one in own}) > 1:
+            where += " or an unknown one"
         places.setdefault(where, []).append(turn.amount(len(own), resource))
     if turn.pinned_memory_nodes:
         places.setdefault(nodes_text(turn.pinned_memory_nodes), []).append("its memory")
@@ -59,14 +60,18 @@ def write_title(turn: Turn) -> str:
     if set(got) & set(turn.after.devices(None)):
         return f"{subject} uses {where}, and devices on no known NUMA node"
     if CPU not in counts:
-        things = ["devices"] * bool(got) + ["memory"] * bool(turn.pinned_memory_nodes)
+        things = ["devices"] if got else []
+        if turn.pinned_memory_nodes:
+            things.append("memory")
         return f"{subject} has its {join_words(things)} on {where}, but no exclusive CPUs"
     if len(used) == 1:
         all_exclusive = all(d.cpus for d in turn.decisions if isinstance(d, CPUDecision))
         if turn.pinned_memory_nodes and all_exclusive and not any(_left_out(turn)):
             return f"{subject} has everything on {where}"
-        things = ["CPUs" if all_exclusive else "exclusive CPUs", *["devices"] * (len(counts) > 1)]
-        too_large = ", but its memory doesn't fit there" * bool(_memory_overflow(turn))
+        things = ["CPUs" if all_exclusive else "exclusive CPUs"]
+        if len(counts) > 1:
+            things.append("devices")
+        too_large = ", but its memory doesn't fit there" if _memory_overflow(turn) else ""
         return f"{subject} has its {join_words(things)} on {where}{too_large}"
     counts |= Counter({hints.resource: hints.request for hints in turn.hints if hints.resource not in counts})
     fewest = max(nodes_needed(turn, resource, count) for resource, count in counts.items())
@@ -109,9 +114,10 @@ def _caption_sentences(turn: Turn) -> Iterator[str]:
 def _containers_by_nodes(record: AdmissionRecord) -> dict[tuple[int, ...], list[str]]:
     """Group the containers that keep running by the NUMA nodes that they use, if they use any."""
     groups: dict[tuple[int, ...], list[str]] = {}
-    for name in record.running_containers if record.admission.admit and len(record.containers) > 1 else ():
-        if nodes := Turn(record, name).used_nodes:
-            groups.setdefault(nodes, []).append(f"`{name}`")
+    if record.admission.admit and len(record.containers) > 1:
+        for name in record.running_containers:
+            if nodes := Turn(record, name).used_nodes:
+                groups.setdefault(nodes, []).append(f"`{name}`")
     return groups
 
 

@@ -181,13 +181,14 @@ def _explain_tie(turn: Turn, requests: list[ResourceHints], size: int) -> str:
     tie += f" {_subject(turn)} to {nodes_text(nodes)}"
     if len(nodes) > size:
         return f"{tie}, but a hint is only preferred if it has {count_of(size, 'NUMA node')}."
-    for hints in requests if len(nodes) == size else ():
-        free = sum(amount for node, amount in turn.supply(hints.resource).items() if node in nodes)
-        if free < hints.request:
-            return (
-                f"{tie}, where it needs {turn.amount(hints.request, hints.resource)} and finds "
-                f"{f'only {turn.amount(free, hints.resource)}' if free else 'none'} free."
-            )
+    if len(nodes) == size:
+        for hints in requests:
+            free = sum(amount for node, amount in turn.supply(hints.resource).items() if node in nodes)
+            if free < hints.request:
+                return (
+                    f"{tie}, where it needs {turn.amount(hints.request, hints.resource)} and finds "
+                    f"{f'only {turn.amount(free, hints.resource)}' if free else 'none'} free."
+                )
     return f"{tie}, so it can't use the NUMA nodes that have room for it."
 
 
@@ -249,14 +250,15 @@ def _explain_fragmentation(turn: Turn, hints: ResourceHints, size: int) -> str:
 
 def _explain_conflict(turn: Turn, requests: list[ResourceHints], size: int) -> str:
     wants = _policy_wants(turn)
-    for pair in combinations(requests, 2) if size == 1 and not _aligns_by_socket(turn) else ():
-        if not preferred_masks(pair[0]) & preferred_masks(pair[1]):
-            first, second = (
-                f"for {_request_text(turn, hints)} only on "
-                + nodes_text(mask.bit_length() - 1 for mask in preferred_masks(hints))
-                for hints in pair
-            )
-            return f"There is room {first}, and {second}, but {wants} both on the same one."
+    if size == 1 and not _aligns_by_socket(turn):
+        for pair in combinations(requests, 2):
+            if not preferred_masks(pair[0]) & preferred_masks(pair[1]):
+                first, second = (
+                    f"for {_request_text(turn, hints)} only on "
+                    + nodes_text(mask.bit_length() - 1 for mask in preferred_masks(hints))
+                    for hints in pair
+                )
+                return f"There is room {first}, and {second}, but {wants} both on the same one."
     if _aligns_by_socket(turn):
         return f"{wants} a set of NUMA nodes that every request prefers, and there is none."
     where = "one NUMA node" if size == 1 else f"the same {size} NUMA nodes"
@@ -312,12 +314,13 @@ def _explain_full_node(turn: Turn, short: InsufficientResource) -> str:
     resource, amounts = short.resource_name, (short.requested, max(short.free, 0))
     if resource == PODS:
         return f"The node already runs as many pods as it allows, which is {short.capacity}."
-    request, left = (
-        f"{n / 1000:.15g} CPU{'s' * (n != 1000)}" if resource == CPU else turn.amount(n, resource)
-        for n in amounts
-    )
+    request, left = (_format_millicpus(n) if resource == CPU else turn.amount(n, resource) for n in amounts)
     left = f"only {left}" if short.free > 0 else "none"
     return f"The pod asks for {request}, but the node has {left} left for pods."
+
+
+def _format_millicpus(amount: int) -> str:
+    return "1 CPU" if amount == 1000 else f"{amount / 1000:.15g} CPUs"
 
 
 def _explain_cpu_error(turn: Turn, decision: CPUDecision) -> str:

@@ -139,13 +139,17 @@ def draw_hints(hardware: Hardware, hints: ResourceHints, *, control: str | None 
         canvas.paragraph(inner.x, 168, inner.width, reason)
         draw_legend(canvas, PANEL.x, PANEL.bottom + 16, PANEL.width, hardware, [hints])
     listed = ", ".join(
-        f"{hint_text(h)}{' (preferred)' * h.preferred}" for h in hints_as_tuple(hints.hints)[:16]
+        f"{hint_text(h)} (preferred)" if h.preferred else hint_text(h)
+        for h in hints_as_tuple(hints.hints)[:16]
     )
+    alt = f"{title}. {reason}"
+    if listed:
+        alt += f" The first hints are {listed}."
     return Diagram(
         canvas,
         title,
         "A mask is a set of NUMA nodes. It gets a hint if enough devices are free on them.",
-        alt=f"{title}. {reason} {f'The first hints are {listed}.' * bool(listed)}".strip(),
+        alt=alt.strip(),
         tables=[mask_table(graph, [hints]), hardware.table()],
         graph=with_devices(graph, hardware),
     )
@@ -166,10 +170,8 @@ def _explain(hardware: Hardware, hints: ResourceHints) -> tuple[str, str]:
         return f"No mask can provide {request}", reason
     preferred = [hint_text(hint) for hint in listed if hint.preferred]
     size = hints.min_affinity_size or 0
-    reason = (
-        f"On this hardware, the request needs at least {size} NUMA node{'s' * (size > 1)}. "
-        "Wider masks are never preferred."
-    )
+    noun = "NUMA nodes" if size > 1 else "NUMA node"
+    reason = f"On this hardware, the request needs at least {size} {noun}. Wider masks are never preferred."
     if not preferred:
         return f"A request for {request} fits, but no mask is preferred", reason
     if len(preferred) == 1:

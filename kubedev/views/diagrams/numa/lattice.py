@@ -12,6 +12,7 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Literal
 
+from kubedev.api._words import format_count
 from kubedev.api.names import CPU
 from kubedev.kubelet.topology.bitmask import iterate_bit_masks, nodes_of
 from kubedev.kubelet.topology.hint import TopologyHint
@@ -223,9 +224,9 @@ def _draw_masks(
         order = " and ".join(
             f"{resource_label(provider.resource)[:8]}s" for provider in hints if provider.hints is not None
         )
-        note = "Each circle is a mask. " * (len(layers) > 1) + f"The numbers count free {order}." * bool(
-            order
-        )
+        note = "Each circle is a mask. " if len(layers) > 1 else ""
+        if order:
+            note += f"The numbers count free {order}."
         canvas.paragraph(0, 0, width / 2 - 140, note, size=13, color="muted")
 
 
@@ -297,14 +298,14 @@ def _draw_summary(
 ) -> None:
     order = " above ".join(resource_label(provider.resource) for provider in hints) if len(hints) > 1 else ""
     note = f"There are too many masks to draw as circles, so each of the {len(graph)} is a small box"
-    top = canvas.paragraph(
-        0, 0, width, f"{note}{f' ({order})' * bool(order)}.", size=13, color="muted"
-    ).bottom
+    if order:
+        note += f" ({order})"
+    top = canvas.paragraph(0, 0, width, f"{note}.", size=13, color="muted").bottom
     layers = layers_of(graph)
     step = min((width - 112) / max(map(len, layers)), 26)
     for layer, y in zip(layers, spread(len(layers), height - 8, top + 4), strict=True):
         size = graph.nodes[layer[0]]["layer"]
-        canvas.text(0, y, f"{size} NUMA node{'s' * (size > 1)}", size=13, color="muted")
+        canvas.text(0, y, format_count(size, "NUMA node"), size=13, color="muted")
         for name, x in zip(layer, spread(len(layer), 112, width, max_step=step), strict=True):
             data = graph.nodes[name]
             with canvas.group(tooltip=_tooltip(str(name), data)):

@@ -89,11 +89,13 @@ def draw_merge(
         draw_legend(canvas, PANEL.x, max(panel_height, PANEL.height) + 14, PANEL.width, before, hints)
     request = " and ".join(count_text(provider.request, provider.resource) for provider in hints)
     title = f"A pod with {request} is {outcome}"
+    caption = "Each mask is a set of NUMA nodes. The diagram compares the hints for each mask."
+    if after.pod_components:
+        caption += " The pod's own CPUs and devices are blue."
     return Diagram(
         canvas,
         title,
-        "Each mask is a set of NUMA nodes. The diagram compares the hints for each mask."
-        + " The pod's own CPUs and devices are blue." * bool(after.pod_components),
+        caption,
         alt=f"{title}. {reason}".replace("`", ""),
         tables=[mask_table(graph, hints), before.table()],
         graph=with_devices(graph, before),

@@ -194,9 +194,10 @@ def _draw_pod(canvas: Canvas, box: Box, decision: Decision, resource: str, stage
     count = count_requested_devices(decision.pod, resource)
     if count > 8:
         canvas.text(box.x + 12, box.y + 46, f"{count} devices", size=13)
-    for index in range(count if count <= 8 else 0):
-        pitch = min(24, (box.width - 20) / count)
-        canvas.device(box.x + 10 + pitch * (index + 0.5), box.y + 46, mark="taken", size=pitch * 0.75)
+    else:
+        for index in range(count):
+            pitch = min(24, (box.width - 20) / count)
+            canvas.device(box.x + 10 + pitch * (index + 0.5), box.y + 46, mark="taken", size=pitch * 0.75)
     note = f"on {decision.node_name}" if bound else "Pending"
     canvas.text(
         box.cx, box.bottom + 16, note, color="accent", bold=True, anchor="middle", max_width=box.width
@@ -260,11 +261,12 @@ def _graph(decision: Decision, nodes: Sequence[NodeInfo]) -> "nx.DiGraph[str]":
         if (status := decision.status(node.name)) and not status.is_success:
             graph.add_node(name := f"{status.plugin} (filter)", kind="filter", color="unhealthy", layer=0)
             graph.add_edge(name, node.name, color="unhealthy", reason=status.message)
-    for scored in decision.scores.plugins if decision.scores else ():
-        graph.add_node(scored.plugin, kind="score", layer=0)
-        graph.add_edges_from(
-            (scored.plugin, name, {"points": scored.weighted(name)}) for name in scored.normalized
-        )
+    if decision.scores:
+        for scored in decision.scores.plugins:
+            graph.add_node(scored.plugin, kind="score", layer=0)
+            graph.add_edges_from(
+                (scored.plugin, name, {"points": scored.weighted(name)}) for name in scored.normalized
+            )
     graph.add_node(pod := f"pod {decision.pod.name}", label=decision.pod.name, kind="pod", layer=2)
     if decision.node_name:
         graph.add_edge(decision.node_name, pod, color="accent")

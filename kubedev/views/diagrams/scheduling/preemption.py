@@ -66,7 +66,8 @@ def search_steps(pod: Pod, node: NodeInfo, trial: NodeTrial) -> list[SearchStep]
                 f"Add back {item.pod.name}", detail, (*remaining, item.pod), item.spared, result, item.pod
             )
         )
-        remaining += (item.pod,) * item.spared
+        if item.spared:
+            remaining += (item.pod,)
     return steps
 
 
