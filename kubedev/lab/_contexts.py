@@ -65,7 +65,8 @@ class Contexts:
                 if unknown := [name for name in names if name not in self.clusters]:
                     raise self._error(f"context {unknown[0]} not found")
                 rows = [
-                    ("*" * (name == self.current), name, name, "admin", "") for name in names or self.clusters
+                    ("*" if name == self.current else "", name, name, "admin", "")
+                    for name in names or self.clusters
                 ]
                 return format_table([("CURRENT", "NAME", "CLUSTER", "AUTHINFO", "NAMESPACE"), *rows])
             case [] | ["-h" | "--help"] | [_, "-h" | "--help"]:

@@ -109,7 +109,9 @@ def _describe(error: BaseException) -> list[str]:
     for frame, number in walk_tb(error.__traceback__):
         if _is_readers(frame):
             code = frame.f_code
-            place = f"Line {number}" + f", in {code.co_name}" * (code.co_name != "<module>")
+            place = f"Line {number}"
+            if code.co_name != "<module>":
+                place += f", in {code.co_name}"
             lines.append(f"{place}: {linecache.getline(code.co_filename, number).strip()}")
     notes = map(str, getattr(error, "__notes__", ()))
     if isinstance(error, KeyboardInterrupt):

@@ -380,7 +380,9 @@ class Panel(Stage):
             return action
         resource, _, device = resource_and_id.partition(":")
         for plugin in self.lab.state.plugins.values():
-            for found in plugin.devices if plugin.alive and plugin.resource == resource else ():
+            if not plugin.alive or plugin.resource != resource:
+                continue
+            for found in plugin.devices:
                 if found.id == device:
                     healthy = found.health != "Healthy"
                     arguments = {

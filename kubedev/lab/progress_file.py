@@ -99,8 +99,10 @@ def _find_notebook(cell_id: str, code: str) -> str:
     notebook's name. We search the original labs instead of the student's copies, because JupyterLite rewrites every
     file that we read. If it rewrote the student's copy, the student could no longer save that notebook.
     """
+    if not cell_id:
+        return ""
     folder = SHIPPED_LABS if SHIPPED_LABS.is_dir() else Path()
-    for path in sorted(folder.glob("[0-9][0-9]-*.ipynb")) if cell_id else ():
+    for path in sorted(folder.glob("[0-9][0-9]-*.ipynb")):
         with suppress(OSError, ValueError):
             cells = json.loads(read_file(path))["cells"]
             if any(

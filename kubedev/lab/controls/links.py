@@ -61,10 +61,9 @@ class Links:
 def _missing_argument(action: Action) -> str:
     """Return the name of the one required argument that the action lacks."""
     signature = ACTIONS.get(str(action.get("do")))
+    parameters = list(signature.parameters.items())[1:] if signature else []
     missing = [
-        name
-        for name, parameter in list(signature.parameters.items() if signature else ())[1:]
-        if parameter.default is parameter.empty and name not in action
+        name for name, parameter in parameters if parameter.default is parameter.empty and name not in action
     ]
     if len(missing) != 1:
         raise ValueError(ui_text("link.which", action=dict(action), needed=", ".join(missing) or "none"))

@@ -164,7 +164,8 @@ def _without_obstacles(kubelet: KubeletState) -> Iterator[tuple[str, KubeletStat
     if cpus.policy and (reserved := cpus.policy.reserved):
         policy = replace(cpus.policy, reserved=frozenset(), reserved_physical=frozenset())
         node = replace(node, allocatable={**node.allocatable, CPU: node.capacity.get(CPU, Quantity())})
+        noun = "CPUs" if len(reserved) > 1 else "CPU"
         yield (
-            f"If the kubelet didn't reserve CPU{'s' * (len(reserved) > 1)} {format_cpus(reserved)} for the system",
+            f"If the kubelet didn't reserve {noun} {format_cpus(reserved)} for the system",
             replace(kubelet, node=node, cpus=replace(cpus, policy=policy, default=cpus.default | reserved)),
         )

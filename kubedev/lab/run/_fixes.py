@@ -47,7 +47,7 @@ def _working_changes(record: AdmissionRecord) -> Iterator[str]:
     if manager.policy != NONE and len(record.containers) > 1:
         scope = "container" if manager.scope == "pod" else "pod"
         if replay(record, kubelet=replace(kubelet, topology=replace(manager, scope=scope))).admission.admit:
-            cost = " A pod's containers may then be on different NUMA nodes." * (scope == "container")
+            cost = " A pod's containers may then be on different NUMA nodes." if scope == "container" else ""
             yield f"Set the kubelet's `topologyManagerScope` to `{scope}`.{cost}"
     step = cpu_step(record)
     uneven = {name: n for name, spec in record.containers.items() if (n := guaranteed_cpus(pod, spec)) % step}

@@ -59,7 +59,9 @@ def find_size(record: AdmissionRecord, *, drastic: bool) -> str:
 
 def _needed_changes(record: AdmissionRecord, changes: list[_Change]) -> list[_Change]:
     """Drop each change without which the pod is still admitted."""
-    for spare in changes if len(changes) > 1 else ():
+    if len(changes) <= 1:
+        return changes
+    for spare in changes:
         pod, others = record.pod, [change for change in changes if change != spare]
         for change in others:
             pod = with_amount(pod, change.container, change.resource, change.new.value())

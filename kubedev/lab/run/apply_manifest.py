@@ -146,8 +146,10 @@ def _check_quotas(loaded: Manifests, state: ClusterState, source: str) -> None:
         **state.store.resource_quotas,
         **{f"{q.namespace}/{q.name}": q for q in loaded.of_type(ResourceQuota)},
     }
+    if not quotas:
+        return
     ledger = QuotaLedger(quotas.values(), state.store.pods.values(), state.now)
-    for pod in new_pods(loaded, state.store) if quotas else ():
+    for pod in new_pods(loaded, state.store):
         try:
             ledger.charge(pod)
         except AdmissionError as error:

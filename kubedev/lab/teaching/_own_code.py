@@ -12,7 +12,7 @@ from functools import partial
 from types import CodeType, FunctionType
 from typing import Any
 
-from kubedev.lab.teaching.source import format_value
+from kubedev.lab.teaching.source import format_value, import_statement
 
 
 def collect_source(answer: Any, name: str) -> str:
@@ -35,7 +35,7 @@ def collect_source(answer: Any, name: str) -> str:
         seen.add(name)
         is_code = inspect.isclass(value) or inspect.isfunction(inspect.unwrap(value))
         if inspect.ismodule(value):
-            imports.add(f"import {value.__name__}" + f" as {name}" * (name != value.__name__))
+            imports.add(import_statement(value, name))
         elif is_code and value.__module__ == answer.__module__:
             source, scope = _definition(name, value, cells), {**home, **_closure(value)}
             own_name = name if value.__name__ == "<lambda>" else value.__name__
@@ -143,7 +143,8 @@ def _import_of(name: str, value: Any) -> str:
         return ""
     public = module.lstrip("_")  # For example, `heapq` gets its functions from `_heapq`.
     module = public if getattr(sys.modules.get(public), original, None) is value else module
-    return f"from {module} import {original}" + f" as {name}" * (name != original)
+    statement = f"from {module} import {original}"
+    return statement if name == original else f"{statement} as {name}"
 
 
 def _literal(name: str, value: Any) -> str:

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
+from kubedev.api._words import format_count
 from kubedev.lab import progress_file
 from kubedev.lab.teaching._tasks import LabTasks, Task, read_course
 from kubedev.views.drawing.card import heading_html
@@ -54,7 +55,7 @@ class ProgressCard:
 
     def _heading(self) -> tuple[str, str]:
         counts = {kind: sum(task.kind == kind for task in self._left) for kind in ("question", "exercise")}
-        left = " and ".join(f"{n} {kind}{'s' * (n > 1)}" for kind, n in counts.items() if n)
+        left = " and ".join(format_count(n, kind) for kind, n in counts.items() if n)
         done = list(self._stages.values()).count("done")
         return (
             f"You have {left} left in lab {self._lab.number}"

@@ -171,7 +171,9 @@ def _find_tasks(number: str, cells: Sequence[Mapping[str, Any]]) -> Iterator[Tas
             prose = re.sub(r"```.*?```", "", cell["source"], flags=re.S)
             for heading in re.findall(r"^##+ +(.+)", prose, re.M):
                 optional = optional or heading.startswith("Going deeper")
-        for call in _CALL.finditer(cell["source"]) if cell["cell_type"] == "code" else ():
+        if cell["cell_type"] != "code":
+            continue
+        for call in _CALL.finditer(cell["source"]):
             name, cell_id = call["name"], cell.get("id", "")
             if call["verb"] == "incident" and (call["argument"] or "").isdecimal():
                 name = f"incident-{call['argument']}"

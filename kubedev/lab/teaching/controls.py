@@ -173,10 +173,10 @@ class Options(_OptionsControl):
         chosen = {label: option == value for label, option in self.options.items()}
         if sum(text_width(label) + 22 for label in chosen) <= _MAX_BUTTON_ROW_WIDTH:
             return _button_row(name, chosen)
-        options = "".join(
-            f'<option value="{escape(label)}"{" selected" * on}>{escape(label)}</option>'
-            for label, on in chosen.items()
-        )
+        options = ""
+        for label, is_chosen in chosen.items():
+            selected = " selected" if is_chosen else ""
+            options += f'<option value="{escape(label)}"{selected}>{escape(label)}</option>'
         return f'<select data-control="{escape(name)}" aria-label="{escape(self.label)}">{options}</select>'
 
 

@@ -93,9 +93,10 @@ class Explorer:
             if live
             else '<div class="kdl-note kdl-still">To use the controls, run this cell in a notebook.</div>'
         )
+        disabled = "" if live else " disabled"
         body = (
             f'<div data-part="heading" aria-live="polite">{heading_html(diagram.title, diagram.caption)}</div>'
-            f'<fieldset class="kdl-controls"{" disabled" * (not live)}>{controls}</fieldset>{note}'
+            f'<fieldset class="kdl-controls"{disabled}>{controls}</fieldset>{note}'
             f'<div data-part="drawing">{error_html}{diagram.drawing_html()}</div>'
             f'<div data-part="views">{diagram.other_views_html()}</div>'
         )

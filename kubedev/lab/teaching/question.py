@@ -160,7 +160,11 @@ class _Card:
             map(_item_width, (*_data_items(question.data), *_data_items(question.after))), default=0
         )
         beside = 0 < data_width <= _MAX_WIDTH_BESIDE
-        classes = "kdl-question" + " kdl-beside" * beside + " kdl-answered" * self.answered
+        classes = "kdl-question"
+        if beside:
+            classes += " kdl-beside"
+        if self.answered:
+            classes += " kdl-answered"
         body = (
             f'<form class="{classes}" onsubmit="return false" autocomplete="off" '
             f'style="--kd-data-width:{max(data_width, 340):.0f}px">'
@@ -195,23 +199,25 @@ class _Card:
             tag = self._show_when(
                 "after" if is_correct else index, "Correct answer" if is_correct else "Your answer", "kdl-tag"
             )
-            state = " disabled" * self.answered + " checked" * (index == self.chosen)
+            state = " disabled" if self.answered else ""
+            if index == self.chosen:
+                state += " checked"
+            classes = "kdl-choice kdl-correct" if is_correct else "kdl-choice"
             choices += (
-                f'<div class="kdl-choice{" kdl-correct" * is_correct}"><label><input type="radio" name="choice"{state}>'
+                f'<div class="{classes}"><label><input type="radio" name="choice"{state}>'
                 f"<span>{inline_html(choice.label)}</span></label>{tag}</div>"
             )
         widest = max(text_width(strip_markup(choice.label), 15, bold=True) for choice in question.choices)
         stacked = (widest + _CHOICE_PADDING) * len(question.choices) > available_width
         label = escape(strip_markup(question.prompt))
-        return f'<div class="kdl-choices{" kdl-long" * stacked}" role="radiogroup" aria-label="{label}">{choices}</div>'
+        classes = "kdl-choices kdl-long" if stacked else "kdl-choices"
+        return f'<div class="{classes}" role="radiogroup" aria-label="{label}">{choices}</div>'
 
     def _explanation_html(self) -> str:
-        parts = [
-            self._show_when(
-                index, block_html("**That's right.** " * (choice is self.question.correct) + choice.feedback)
-            )
-            for index, choice in enumerate(self.question.choices)
-        ]
+        parts = []
+        for index, choice in enumerate(self.question.choices):
+            praise = "**That's right.** " if choice is self.question.correct else ""
+            parts.append(self._show_when(index, block_html(praise + choice.feedback)))
         parts.append(self._show_when("after", block_html(self.question.explanation)))
         return f'<div class="kdl-explanation" aria-live="polite">{"".join(parts)}</div>'
 

@@ -8,6 +8,7 @@ import ast
 import inspect
 import textwrap
 from collections.abc import Callable, Mapping, Set
+from types import ModuleType
 from typing import Any, TypeVar
 
 __all__ = ["body_source", "format_value", "has_placeholder", "solution_source"]
@@ -80,7 +81,7 @@ def solution_source(function: Callable[..., Any]) -> str:
             seen.add(name)
             value = scope[name]
             if inspect.ismodule(value):
-                imports.add(f"import {value.__name__}" + f" as {name}" * (name != value.__name__))
+                imports.add(import_statement(value, name))
             elif inspect.isfunction(value) and value.__module__ == function.__module__:
                 add(value)
             elif getattr(value, "__name__", None) == name and value.__module__ != "builtins":
@@ -172,6 +173,11 @@ def has_placeholder(function: Callable[..., Any]) -> bool:
     return any(isinstance(value, ast.Constant) and value.value is ... for value in values)
 
 
+def import_statement(module: ModuleType, name: str) -> str:
+    """Return the statement that imports a module under this name."""
+    return f"import {name}" if name == module.__name__ else f"import {module.__name__} as {name}"
+
+
 def format_value(value: Any, width: int = 70, depth: int = 0) -> str:
     """Format a value like a Python literal, with sets sorted and long collections broken into lines."""
     if depth > _MAX_DEPTH:
@@ -193,7 +199,8 @@ def format_value(value: Any, width: int = 70, depth: int = 0) -> str:
         return f'"{repr(str(value))[1:-1]}"'
     else:
         return repr(value)
-    line = brackets[0] + ", ".join(items) + "," * (brackets == "()" and len(items) == 1) + brackets[1]
+    comma = "," if brackets == "()" and len(items) == 1 else ""
+    line = brackets[0] + ", ".join(items) + comma + brackets[1]
     if len(line) <= width and "\n" not in line:
         return line
     return brackets[0] + "\n" + textwrap.indent("".join(f"{item},\n" for item in items), "    ") + brackets[1]

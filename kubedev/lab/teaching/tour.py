@@ -31,13 +31,14 @@ class Tour:
         steps = progress = ""
         for number, step in enumerate(self.steps, 1):
             diagram, first = step.diagram, number == 1
+            classes = "kdl-step kdl-current" if first else "kdl-step"
             steps += (
-                f'<div class="kdl-step{" kdl-current" * first}"><div class="kdl-step-heading">'
+                f'<div class="{classes}"><div class="kdl-step-heading">'
                 f'<div class="kdl-note">Step {number} of {len(self.steps)}</div>'
                 f"{heading_html(diagram.title, diagram.caption)}</div>"
                 f"{diagram.drawing_html()}{diagram.other_views_html()}</div>"
             )
-            state = ' class="kdl-reached" aria-current="step"' * first
+            state = ' class="kdl-reached" aria-current="step"' if first else ""
             progress += f'<div role="listitem"{state}>{escape(step.label)}</div>'
         only_step = str(len(self.steps) == 1).lower()
         body = (
