@@ -100,11 +100,12 @@ def by_numa_node(listed: ListPodResourcesResponse, allocatable: AllocatableResou
     memory: dict[tuple[tuple[int, ...], str], Row] = {}
     cpus: list[Row] = []
     default_allocatable = None if allocatable is None else False
-    for device in allocatable.devices if allocatable else ():
-        for key in _device_keys(device):
-            devices[key] = {"allocatable": True, "holders": []}
-    for block in allocatable.memory if allocatable else ():
-        memory[block.numa_nodes, block.memory_type] = {"allocatable": block.size, "holders": []}
+    if allocatable:
+        for device in allocatable.devices:
+            for key in _device_keys(device):
+                devices[key] = {"allocatable": True, "holders": []}
+        for block in allocatable.memory:
+            memory[block.numa_nodes, block.memory_type] = {"allocatable": block.size, "holders": []}
     for pod in listed.pod_resources:
         for container in pod.containers:
             holder_ref = {"namespace": pod.namespace, "pod": pod.name, "container": container.name}

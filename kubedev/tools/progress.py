@@ -136,7 +136,9 @@ def _item_lines(labs: Labs, students: Sequence[Student]) -> Iterator[str]:
     for lab, tasks in labs:
         yield f"\nLab {lab.number}: {lab.title}"
         for item in summarize(lab, tasks, students):
-            yield f"  {item.title}{' (optional)' * item.task.optional}"
+            optional = " (optional)" if item.task.optional else ""
+            yield f"  {item.title}{optional}"
             yield from (f"  {count:5}  {name}" for name, count in item.outcomes.items())
             for answer in item.answers:
-                yield f"  {answer.count:5}  {answer.letter or '-'}  {answer.label}{' (correct)' * answer.correct}"
+                correct = " (correct)" if answer.correct else ""
+                yield f"  {answer.count:5}  {answer.letter or '-'}  {answer.label}{correct}"

@@ -8,6 +8,7 @@ from html import escape
 from pathlib import Path
 from urllib.parse import quote
 
+from kubedev.api._words import format_count
 from kubedev.console import escape_control_chars
 from kubedev.lab.teaching._tasks import LabTasks, Task
 from kubedev.tools._results.files import Student
@@ -84,7 +85,7 @@ def results_html(labs: Labs, students: Sequence[Student], notes: Sequence[str]) 
     download = f"data:text/csv;charset=utf-8,{quote(results_csv(labs, students))}"
     header = (
         heading_html(
-            f"Results of {len(students)} student{'s' * (len(students) != 1)}",
+            f"Results of {format_count(len(students), 'student')}",
             "The report counts each student's first answer to a question, and their best attempt at an exercise.",
         )
         + "".join(f'<p class="problem">{escape(note)}</p>' for note in notes)
@@ -142,20 +143,25 @@ def _lab_html(lab: LabTasks, tasks: Sequence[Task], students: Sequence[Student])
 
 
 def _title_html(item: Item) -> str:
-    return inline_html(item.title) + " (optional)" * item.task.optional
+    title = inline_html(item.title)
+    return f"{title} (optional)" if item.task.optional else title
 
 
 def _question_html(number: int, item: Item, students: int, is_hardest: bool) -> str:
-    rows = "".join(
-        f'<div class="answer{" correct" * answer.correct}"><b>{answer.letter}</b><span>{inline_html(answer.label)}'
-        f'</span><span><i style="width:{110 * answer.count / students:.0f}px"></i>'
-        f"{answer.count}{' ✓ correct' * answer.correct}</span></div>"
-        for answer in item.answers
-    )
+    rows = ""
+    for answer in item.answers:
+        classes = "answer correct" if answer.correct else "answer"
+        mark = " ✓ correct" if answer.correct else ""
+        rows += (
+            f'<div class="{classes}"><b>{answer.letter}</b><span>{inline_html(answer.label)}'
+            f'</span><span><i style="width:{110 * answer.count / students:.0f}px"></i>'
+            f"{answer.count}{mark}</span></div>"
+        )
     trap = next((a for a in item.answers if a.letter and not a.correct and a.count * 2 > item.answered), None)
     warning = f"<b>Most students chose {trap.letter}</b>" if trap else ""
+    section_class = "hardest" if is_hardest else ""
     return (
-        f'<section class="{"hardest" * is_hardest}"><b>{number}. {_title_html(item)}</b>{rows}'
+        f'<section class="{section_class}"><b>{number}. {_title_html(item)}</b>{rows}'
         f'<footer class="kdl-note">{item.answered} of {students} answered{warning}</footer></section>'
     )
 

@@ -91,7 +91,10 @@ def totals(lab: LabTasks, tasks: Sequence[Task], student: Student) -> Counter[st
         result = lab.result(task, student.progress)
         is_expected = task in lab.tasks and task not in excused and task.kind != "diagnosis"
         if not task.optional and (is_expected or result is not None):
-            for kind in [task.kind] + ["repair"] * (task.kind == "exercise" and task.name in repairs):
+            kinds: list[str] = [task.kind]
+            if task.kind == "exercise" and task.name in repairs:
+                kinds.append("repair")
+            for kind in kinds:
                 counts.update({kind: 1, f"{kind} good": int(bool(result))})
     return counts
 
@@ -151,7 +154,8 @@ def summarize(lab: LabTasks, tasks: Sequence[Task], students: Sequence[Student])
             answers = [Answer("", label, count, False) for label, count in wrong.most_common()]
             yield Item(task, f"{task.title}: diagnosis", answers, outcomes)
         else:
-            yield Item(task, task.title + ": repair" * (task.name in repairs), outcomes=outcomes)
+            title = f"{task.title}: repair" if task.name in repairs else task.title
+            yield Item(task, title, outcomes=outcomes)
 
 
 def _question(lab: LabTasks, task: Task, students: Sequence[Student]) -> Item:

@@ -40,7 +40,9 @@ class Directories:
         The two differ with `--isolate`, which makes our temporary directories appear to the plugin as /var/lib/kubelet.
         """
         path = posixpath.normpath(path)
-        for mount in sorted(MOUNTS, key=len, reverse=True) if self.folder else ():
+        if not self.folder:
+            return path
+        for mount in sorted(MOUNTS, key=len, reverse=True):
             if path.startswith(f"{mount}/"):
                 return os.path.join(os.path.dirname(self.sockets), MOUNTS[mount]) + path.removeprefix(mount)
         return path

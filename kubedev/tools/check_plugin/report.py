@@ -178,7 +178,7 @@ class ResultTable:
             self._print("", "The plugin's last output:", *lines)
         counts = Counter(map(_label, verdicts))
         parts = (
-            f"{count} {label}{'s' * (label == 'warning' and count > 1)}"
+            f"{count} warnings" if label == "warning" and count > 1 else f"{count} {label}"
             for label in _STYLES
             if (count := counts[label])
         )

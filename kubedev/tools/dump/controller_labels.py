@@ -83,8 +83,12 @@ def _selected_keys(pod: Pod) -> Iterator[str]:
     for constraint in pod.topology_spread_constraints:
         if constraint.when_unsatisfiable == "DoNotSchedule":
             yield from (*_keys_of(constraint.label_selector), *constraint.match_label_keys)
-    for part in (pod.affinity.pod_affinity, pod.affinity.pod_anti_affinity) if pod.affinity else ():
-        for term in part.required if part else ():
+    if not pod.affinity:
+        return
+    for part in (pod.affinity.pod_affinity, pod.affinity.pod_anti_affinity):
+        if not part:
+            continue
+        for term in part.required:
             yield from (*_keys_of(term.label_selector), *term.match_label_keys, *term.mismatch_label_keys)
 
 

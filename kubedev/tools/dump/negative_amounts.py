@@ -29,8 +29,9 @@ def checked_pod(pod: Pod) -> Pod:
 
 def checked_resize(resize: Resize | None) -> Resize | None:
     """Check a pod's in-progress resize, if any. Return it unchanged, or raise FieldError if an amount is negative."""
-    for container, requests in resize.held.items() if resize else ():
-        _check(f"status.containerStatuses[{container}].resources.requests", requests)
+    if resize:
+        for container, requests in resize.held.items():
+            _check(f"status.containerStatuses[{container}].resources.requests", requests)
     return resize
 
 

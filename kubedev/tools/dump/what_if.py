@@ -203,15 +203,18 @@ def _report_admission(dump: Dump, pods: Sequence[Pod], dump_has_namespaces: bool
     namespaces = {pod.namespace for pod in pods}
     # A dry run checks one pod at a time, so it can't tell whether a quota has room for several.
     is_settled = len(pods) == len(namespaces) == len(dump.server_admitted)
-    for kind, namespace, name in () if is_settled else dump.admission_rules:
-        if not namespace or namespace in namespaces:
-            rules.setdefault(kind, []).append(name)
+    if not is_settled:
+        for kind, namespace, name in dump.admission_rules:
+            if not namespace or namespace in namespaces:
+                rules.setdefault(kind, []).append(name)
     for kind, object_names in rules.items():
         dump.remarks.doubt(
             f"kubedev doesn't model {kind} {_abbreviate(object_names)}, which can change or reject new pods."
         )
+    if not dump_has_namespaces:
+        return
     missing = namespaces - {one.name for one in dump.of("Namespace")} - set(BUILT_IN_NAMESPACES)
-    for namespace in sorted(missing) if dump_has_namespaces else ():
+    for namespace in sorted(missing):
         dump.remarks.note(
             f"The namespace {namespace} doesn't exist yet. Create it before you apply the manifests."
         )

@@ -171,9 +171,12 @@ def why_line(record: PodRecord) -> Line:
     """Return the output of the `why` command, which explains why a pod got its devices or was rejected."""
     admission = record.admission
     topology = admission.topology if admission else None
+    allocations = topology.allocations if topology else ()
+    alignments = topology.alignments if topology else ()
+    shortages = admission.insufficient if admission else ()
     decisions = [
         decision
-        for allocated in (topology.allocations if topology else ())
+        for allocated in allocations
         if isinstance(allocated.decision, AllocationDecision)
         for decision in allocated.decision.decisions
     ]
@@ -183,11 +186,11 @@ def why_line(record: PodRecord) -> Line:
         "phase": api_phase(record),
         "reason": record.reason,
         "message": record.message,
-        "affinity": [_affinity_json(alignment) for alignment in (topology.alignments if topology else ())],
+        "affinity": [_affinity_json(alignment) for alignment in alignments],
         "devices": [_decision_json(decision) for decision in decisions],
         "insufficient": [
             {"resource": shortage.resource_name, "requested": shortage.requested, "used": shortage.used}
-            for shortage in (admission.insufficient if admission else ())
+            for shortage in shortages
         ],
     }
 

@@ -134,7 +134,9 @@ def _header_links(pages: Sequence[Page], address: str) -> list[list[str]]:
     teaching = next((name for name in names if name.endswith("/teaching.md")), "")
     links = {"Labs": _OVERVIEW_PAGE, "For instructors": teaching, "Slides": "slides/index.md"}
     entries = [[label, re.sub(r"\.md$", ".html", name)] for label, name in links.items() if name in names]
-    return entries + [["GitHub", address]] * bool(address)
+    if address:
+        entries.append(["GitHub", address])
+    return entries
 
 
 def _navigation(labs: Sequence[Outline], manual: Sequence[Page], others: Sequence[str]) -> list[object]:
@@ -158,7 +160,7 @@ def _manual_groups(manual: Sequence[Page]) -> list[dict[str, list[str]]]:
     """Group the manual's pages as its index does. A page that the index doesn't list goes in a last group."""
     index = "".join(block for page in manual if page.name == _MANUAL_INDEX for block in page.blocks)
     unlisted = [page.name for page in manual if page.name != _MANUAL_INDEX]
-    groups = {"The manual": [_MANUAL_INDEX] * bool(index)}
+    groups = {"The manual": [_MANUAL_INDEX] if index else []}
     for title, text in re.findall(r"^## (.+)\n((?:(?!## ).*\n?)*)", index, re.M):
         # An entry is the first link in a table row or list item. Any other link is only a cross-reference.
         for target in re.findall(r"^[|*-].*?\]\(([^)#]+)", text, re.M):

@@ -101,7 +101,8 @@ class Links:
         if not published or _EXTERNAL.match(published):
             return published
         has_headings = published.startswith("labs/")
-        return posixpath.relpath(published, folder) + anchor * has_headings
+        relative = posixpath.relpath(published, folder)
+        return relative + anchor if has_headings else relative
 
     def _publish(self, path: str) -> str:
         """Add a repository file to the site if needed, and return its path or URL. Return "" if it isn't published."""

@@ -47,9 +47,10 @@ class Page:
         seen: set[str] = set()
 
         def keep_first(style: re.Match[str]) -> str:
-            first = style[0] not in seen
+            if style[0] in seen:
+                return ""
             seen.add(style[0])
-            return style[0] * first
+            return style[0]
 
         def fill_slot(slot: re.Match[str]) -> str:
             # The theme styles everything inside .md-typeset, so close that element here and reopen it afterward.
