@@ -14,7 +14,7 @@ import msgspec
 
 from kubedev.api.field_reader import Fields
 from kubedev.api.immutable import replace
-from kubedev.api.objects import ContainerImage, Node, Pod, resizable_requests
+from kubedev.api.objects import Condition, ContainerImage, Node, Pod, resizable_requests
 from kubedev.api.types.pod_resources import Resize, is_resize_infeasible
 from kubedev.api.types.pod_volumes import SETTINGS, Volume
 from kubedev.tools.dump.negative_amounts import checked_node, checked_pod, checked_resize
@@ -104,6 +104,15 @@ class ContainerStatus(msgspec.Struct, frozen=True, gc=False):
     allocatedResources: Raw = ABSENT  # noqa: N815
 
 
+class NodeCondition(msgspec.Struct, frozen=True, gc=False):
+    """A node's condition without its timestamps, which differ on every node."""
+
+    type: str = ""
+    status: str = ""
+    reason: str = ""
+    message: str = ""
+
+
 class Status(msgspec.Struct, frozen=True, gc=False):
     """The status of a pod or a node."""
 
@@ -132,6 +141,7 @@ class Item(msgspec.Struct, frozen=True, gc=False):
 
 _decode_top_level = msgspec.json.Decoder(TopLevel).decode
 _decode_item = msgspec.json.Decoder(Item).decode
+_decode_conditions = msgspec.json.Decoder(tuple[NodeCondition, ...]).decode
 _decode = msgspec.json.Decoder().decode
 
 
@@ -277,6 +287,7 @@ class ObjectBuilder:
             name=meta.name,
             labels=self._parse_labels(meta.labels),
             unschedulable=spec.unschedulable,
+            conditions=_parse_conditions(status.conditions),
             manifest=manifest,
         )
 
@@ -305,6 +316,19 @@ class ObjectBuilder:
         if text not in self._times:
             self._times[text] = Fields.of({"time": text}).time("time")
         return self._times[text]
+
+
+def _parse_conditions(raw: Raw) -> tuple[Condition, ...]:
+    """Parse a node's conditions, which `why` quotes. Raises FieldError."""
+    data = bytes(raw) or b"[]"
+    try:
+        return tuple(
+            Condition(one.type, one.status, one.reason, one.message) for one in _decode_conditions(data)
+        )
+    except msgspec.ValidationError:  # The slower reader accepts nulls, and its errors name the field.
+        return tuple(
+            map(Condition.read, Fields.of({"conditions": _decode(data)}, "status").children("conditions"))
+        )
 
 
 def _container_key(container: Container) -> tuple[Any, ...]:

@@ -1,6 +1,7 @@
-"""Recognize the taints and labels that say that a node is unhealthy, starting, being upgraded or about to be deleted.
+"""Judge a taint by its own key and value: it reserves its node, it says that the node can't run pods, or we don't know.
 
-Tolerating or removing such a taint would only put the pod on a node that can't run it, so `why` never suggests that.
+Tolerating a taint of the second kind would only put the pod on a node that is unhealthy, starting or about to be
+deleted, so `why` never suggests that.
 """
 
 import re
@@ -11,7 +12,10 @@ from itertools import chain
 from typing import NamedTuple
 
 from kubedev.api.objects import Node
+from kubedev.api.selectors import Taint
 from kubedev.scheduler.plugins.node_unschedulable import UNSCHEDULABLE_TAINT
+from kubedev.scheduler.plugins.taint_toleration import DO_NOT_SCHEDULE_EFFECTS
+from kubedev.tools.why.remedies.safety import GROUPING_KEY
 from kubedev.tools.why.wording import format_taint
 
 UNHEALTHY = "Repair the node, or add another one."
@@ -66,78 +70,55 @@ MEANINGS: Mapping[str, Meaning] = {
 }
 """The meaning of each taint key. `*` matches any text. `anonymize/public_names.py` must keep all these words."""
 GUESSES: Mapping[str, Meaning] = {
-    "drain|terminat|interrupt|shut-?down|decommission|delet": Meaning(
-        "the node is about to stop, judging by that name", LEAVING
+    r"(drain|terminat|interrupt|shut ?down|decommission|delet|remov|retir|evacuat|evict)(?![ai]ble)": Meaning(
+        "the node is about to stop, judging by those words", LEAVING
     ),
-    "not-?ready|unready|unhealthy|unreachable|unschedulable|uninitiali[sz]ed|start-?up|out-of-|reboot|remediat"
-    "|upgrad|for-update|in-?progress|maintenance|quarantin": Meaning(
-        "the node can't run pods at the moment, judging by that name",
+    r"(not |un)(ready|healthy|reachable|schedulable|available|initiali[sz]ed)|notready|(ready|healthy) false"
+    r"|start ?up|out of|reboot|remediat|upgrad|for update|in ?progress|maintenance|quarantin|cordon|repair|replac"
+    r"|fault|error|broken|degraded|problem|xid|(fail|failed|failing|failure|bad|offline)\b": Meaning(
+        "the node can't run pods at the moment, judging by those words",
         "Wait for the node, or add another one.",
     ),
 }
-"""The meaning of any other taint, by a regular expression that matches a part of the key's name."""
-_WORK = "(upgrad|updat|drain|reboot|maint|terminat|delet|remov|decommission|remediat|quarantin)"
-UNFINISHED_WORK = re.compile(
-    rf"{_WORK}ing|=paused-for|(?=.*{_WORK}).*((state|status|phase)=|progress|ongoing|pending|required|needed)"
+"""The meaning of any other taint, by a regular expression for the start of a word in its name and value."""
+RESERVATION = re.compile(
+    r"((nvidia|amd)\.com/gpu|google\.com/tpu|aws\.amazon\.com/neuron|gpu|cloud\.google\.com/gke-(spot|preemptible))"
+    r"=(true|present|)|sku=gpu|kubernetes\.azure\.com/scalesetpriority=spot"
 )
-"""Matches the `name=value` of a label or a taint that tracks work on a node, but not `auto-upgrade=true`."""
-NO_WORK = re.compile(
-    "done|complete|succe|finished|idle|false|disabled|up-?to-?date|^(no|none|ok|ready|not-.*)$"
-)
-"""Matches the values which say that such work is over or isn't needed."""
+"""Matches the `key=value` of the usual taints of accelerator nodes and spot nodes."""
+
+
+def words_in(name: str) -> str:
+    """Split a name such as `GPUNotReady` or `gpu-not-ready` into lowercase words: "gpu not ready"."""
+    return " ".join(re.findall("[A-Z]?[a-z]+|[A-Z]+(?![a-z])", name)).lower()
 
 
 @lru_cache(maxsize=256)
-def meaning_of(key: str) -> Meaning | None:
-    """Return what a taint says about its node's state, or None for a taint that only reserves the node."""
-    known = (meaning for pattern, meaning in MEANINGS.items() if fnmatchcase(key, pattern))
-    name = key.rpartition("/")[2].lower()
-    guessed = (meaning for words, meaning in GUESSES.items() if re.search(words, name))
+def meaning_of(taint: Taint) -> Meaning | None:
+    """Return what a taint says about its node's state, or None if it doesn't seem to be about that."""
+    known = (meaning for pattern, meaning in MEANINGS.items() if fnmatchcase(taint.key, pattern))
+    words = words_in(f"{taint.key.rpartition('/')[2]}={taint.value}")
+    guessed = (meaning for pattern, meaning in GUESSES.items() if re.search(rf"\b({pattern})", words))
     return next(chain(known, guessed), None)
 
 
-def is_initializing(node: Node) -> bool:
-    """Return whether Karpenter is still waiting for a node, whose startup taints can have any name."""
-    return "karpenter.sh/registered" in node.labels and "karpenter.sh/initialized" not in node.labels
+def is_reservation(taint: Taint) -> bool:
+    """Return whether a taint has the usual form of one that reserves nodes, such as `team=research`."""
+    return bool(GROUPING_KEY.fullmatch(taint.key) or RESERVATION.fullmatch(f"{taint.key}={taint.value}"))
 
 
-def find_unfinished_work(node: Node) -> list[str]:
-    """Quote the labels and taints which suggest that a node is in the middle of an upgrade or a removal."""
-    marks = [(f"the label {key}={value}", key, value) for key, value in node.labels.items() if value]
-    marks += [
-        (f"the taint {format_taint(one)}", one.key, one.value)
-        for one in node.taints
-        if not meaning_of(one.key)
-    ]
-    return [text for text, key, value in marks if _tracks_work(key, value)]
-
-
-@lru_cache(maxsize=1024)
-def _tracks_work(key: str, value: str) -> bool:
-    name, value = key.rpartition("/")[2].lower(), value.lower()
-    return bool(UNFINISHED_WORK.search(f"{name}={value}")) and not NO_WORK.search(value)
-
-
-def find_signs_of_trouble(node: Node) -> list[str]:
-    """Quote whatever says that a node shouldn't get pods at the moment, apart from a cordon."""
-    taints = [one for one in node.taints if one.key != UNSCHEDULABLE_TAINT.key and meaning_of(one.key)]
-    return [*(f"the taint {format_taint(one)}" for one in taints), *find_unfinished_work(node)]
-
-
-def describe_unfinished_work(node: Node) -> Iterator[str]:
-    """Advise leaving a node alone if it seems to be in the middle of an upgrade or a removal."""
-    if marks := find_unfinished_work(node):
-        yield (
-            f"Node {node.name} has {' and '.join(marks[:2])}, so it seems to be in maintenance or being removed. "
-            "Wait for that work to finish. If it has failed or is stuck, check the component that started it."
-        )
+def hard_taints(node: Node) -> list[Taint]:
+    """Return the taints that keep pods off a node. PreferNoSchedule only lowers its score."""
+    return [taint for taint in node.taints if taint.effect in DO_NOT_SCHEDULE_EFFECTS]
 
 
 def describe_lifecycle_taints(node: Node) -> Iterator[str]:
-    """Explain each of these taints on a node."""
+    """Explain each taint that says something about a node's state."""
     for taint in {taint.key: taint for taint in reversed(node.taints)}.values():
         is_cordon = node.unschedulable and taint.key == UNSCHEDULABLE_TAINT.key
-        if not is_cordon and (meaning := meaning_of(taint.key)):
+        if is_cordon or not (meaning := meaning_of(taint)):
+            continue
+        if taint.effect in DO_NOT_SCHEDULE_EFFECTS:
             yield f"On node {node.name}, {format_taint(taint)} means that {meaning.text}. {meaning.advice}"
-    if node.taints and is_initializing(node):
-        yield f"Karpenter hasn't initialized node {node.name} yet, so it may still have startup taints. {STARTING}"
+        else:
+            yield f"Node {node.name} has the taint {format_taint(taint)}, which discourages new pods but allows them."

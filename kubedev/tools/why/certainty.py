@@ -21,6 +21,7 @@ from kubedev.tools.dump.missing_kinds import Inventory
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why._lifecycle_taints import describe_lifecycle_taints
 from kubedev.tools.why._newer_rules import describe_changed_rules, find_gaps_in_device_classes
+from kubedev.tools.why._node_facts import describe_conditions
 from kubedev.tools.why._repeated_rejections import describe_repeated_rejections
 from kubedev.tools.why._toleration_plugin import describe_added_tolerations
 from kubedev.tools.why.amounts import amounts_by_name
@@ -122,10 +123,11 @@ def collect_caveats(
         *(sentence for sentence, is_ongoing in rejections if is_ongoing),
         *missing_doubts,
     )
-    chosen_nodes = filter(None, map(view.node, dict.fromkeys(one.node for one in verdicts)))
+    chosen_nodes = list(filter(None, map(view.node, dict.fromkeys(one.node for one in verdicts))))
     notes = (
         *dump.notes,
         *islice((line for info in chosen_nodes for line in describe_lifecycle_taints(info.node)), 4),
+        *islice((line for info in chosen_nodes for line in describe_conditions(info.node)), 4),
         *scheduler_notes,
         *(sentence for sentence, _ in (*extender_notes, *rejections)),
         view.rules.describe_mismatch(),

@@ -25,7 +25,8 @@ from kubedev.scheduler.plugins.volumes.node_volume_limits import VolumeLimit
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.scheduler.status import Status
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why._lifecycle_taints import describe_lifecycle_taints, describe_unfinished_work
+from kubedev.tools.why._lifecycle_taints import describe_lifecycle_taints
+from kubedev.tools.why._node_facts import describe_state
 from kubedev.tools.why.missing_labels import describe_mismatch
 from kubedev.tools.why.wording import abbreviate, format_count, format_port, format_taint
 
@@ -47,7 +48,7 @@ def describe_rejection(view: SchedulerView, pod: Pod, info: NodeInfo, status: St
     """
     if status.plugin in ("TaintToleration", "NodeUnschedulable"):
         yield from describe_lifecycle_taints(info.node)
-        yield from describe_unfinished_work(info.node)
+        yield from describe_state(info.node)
     if status.plugin == "NodeAffinity":
         needed, actual = describe_mismatch(pod, info.node)
         if needed:

@@ -16,7 +16,7 @@ from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.scheduler.status import Status
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why._lifecycle_taints import find_signs_of_trouble
+from kubedev.tools.why._node_facts import find_signs_of_trouble, is_abnormal
 from kubedev.tools.why.claims import FailedRequest, describe_claim_failure, failed_requests
 from kubedev.tools.why.overflow import describe_overflows, overflows
 from kubedev.tools.why.rejection_details import describe_rejection, describe_volume_claims
@@ -145,8 +145,11 @@ def build_group(
         info, status = next(member for member in members if member[0].name == failed[0].node)
     shortages = shortages_in(status)
     described = members if plugin in PER_NODE_DETAIL_PLUGINS else [(info, status)]
-    if plugin == "NodeUnschedulable":  # Each node may be cordoned for a different reason.
-        described = [member for member in members if find_signs_of_trouble(member[0].node)] or described
+    if plugin in ("NodeUnschedulable", "TaintToleration"):  # Each node may have a different problem.
+        troubled = [member for member in members if any(map(is_abnormal, member[0].node.conditions))]
+        if plugin == "NodeUnschedulable" and not troubled:
+            troubled = [member for member in members if find_signs_of_trouble(member[0].node)]
+        described = troubled or described
     details = describe_first_nodes(view, pod, described)
     return Group(
         plugin,

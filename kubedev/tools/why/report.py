@@ -65,7 +65,7 @@ __all__ = ["VERSION", "build_report", "explain_pod"]
 
 VERSION = "kubedev.why/v1"
 MISLEADING_CHANGES = {
-    PLUGIN_DOWN: ("request removed", "devices healthy again"),
+    PLUGIN_DOWN: ("devices healthy again",),
     OTHER_SCHEDULER: ("request removed", "resource name"),
 }
 """For each kind of finding, the kinds of changes to leave out, because they would fix the wrong thing."""

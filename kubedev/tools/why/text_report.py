@@ -43,6 +43,16 @@ STYLES = {"bold": "1", "good": "32", "bad": "31", "warning": "33", "dim": "2"}
 """The ANSI code for each text style."""
 MAX_HOLDERS, MAX_NAMES = 4, 4
 NOT_FOUND = re.compile("not found|does not exist|could not find")
+CLUSTER_CHANGES = (
+    "uncordon",
+    "taint gone",
+    "node ready",
+    "pods gone",
+    "label",
+    "devices healthy again",
+    ADD_NODE_KIND,
+)
+"""The kinds of changes that readers can't make in their own pod or workload."""
 NO_PODS = "No pods are waiting for a node, and none were rejected by a kubelet."
 
 
@@ -215,17 +225,18 @@ class ReportFormatter:
                 f"  {pod['controller']} manages this pod, so make any pod changes in the workload's pod template. "
                 "That may restart its other pods."
             )
-        for number, remedy in enumerate(pod["remedies"], 1):
+        for number, remedy in enumerate(sorted(pod["remedies"], key=changes_cluster), 1):
             changes = remedy["moves"]
             adds_node = any(change["kind"] == ADD_NODE_KIND for change in changes) and not self._explain
             where = self.style(f" -> {'the new node' if adds_node else remedy['node']}", "good")
             if len(changes) == 1:
                 yield f"  {number}. {changes[0]['what']}{where}"
-                yield f"       {changes[0]['how']}"
+                yield f"       {on_one_line(changes[0]['how'])}"
             else:
-                yield f"  {number}. Make these {len(changes)} changes together{where}"
+                yield f"  {number}. These {len(changes)} things have to change together{where}"
                 for change in changes:
-                    yield from (f"       - {change['what']}", f"           {change['how']}")
+                    yield f"       - {change['what']}"
+                    yield f"           {on_one_line(change['how'])}"
             if remedy["evicts"]:
                 yield f"       The scheduler would then evict {describe_eviction(remedy, pod['priority'])}."
             if not remedy["wakes"] and remedy["why"]:
@@ -331,6 +342,10 @@ class ReportFormatter:
                 "  The pod fits on the node now, but the dump can't show whether its devices and CPUs "
                 "can be allocated."
             )
+
+
+def changes_cluster(remedy: Values) -> bool:
+    return any(change["kind"] in CLUSTER_CHANGES for change in remedy["moves"])
 
 
 def shortage_kinds(group: Values) -> set[str]:

@@ -124,6 +124,15 @@ def end_maintenance(node):
     spec["taints"] = [taint for taint in spec.get("taints", ()) if taint["key"] != "maintenance"]
 
 
+def uncordon(fix, text):
+    fix.commands.append(["uncordon", name_of(fix.node_in(text))])
+
+
+def remove_taint(fix, text):
+    taint = re.search(r"the taint (\S+)", text)[1]
+    fix.commands.append(["taint", "node", name_of(fix.node_in(text)), f"{taint}-"])
+
+
 def remove_pods(fix, text):
     names = re.findall(r"\w+/running-\d+", text)
     fix.objects = [obj for obj in fix.objects if obj["kind"] != "Pod" or full_name(obj) not in names]
@@ -170,6 +179,8 @@ EDITS = {
     "smaller request": lower_requests,
     "spread over nodes that it tolerates": change_spread,
     "spread preferred": change_spread,
+    "taint gone": remove_taint,
     "toleration": add_toleration,
+    "uncordon": uncordon,
 }
 """The edit for each `kind` of suggestion that isn't a kubectl command."""

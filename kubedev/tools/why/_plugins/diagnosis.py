@@ -18,7 +18,7 @@ from kubedev.tools.why._containers import (
     how_to_see_events,
     pod_status,
 )
-from kubedev.tools.why._lifecycle_taints import find_signs_of_trouble
+from kubedev.tools.why._node_facts import find_signs_of_trouble
 from kubedev.tools.why._plugins.candidates import Plugin, find_plugins, is_accelerator
 from kubedev.tools.why._plugins.daemon_sets import describe_exclusion
 from kubedev.tools.why._plugins.hardware import (

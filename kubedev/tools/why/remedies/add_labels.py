@@ -12,7 +12,7 @@ from kubedev.api.selectors import Affinity
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.missing_labels import missing_labels
 from kubedev.tools.why.rejection_groups import Group
-from kubedev.tools.why.remedies.change import ProposedChange, edit_node, edit_pod
+from kubedev.tools.why.remedies.change import ProposedChange, best_node, edit_node, edit_pod
 from kubedev.tools.why.remedies.safety import can_add_label, is_tied_to_node, kubectl_command
 
 __all__ = ["propose_label_changes"]
@@ -32,9 +32,9 @@ def propose_label_changes(
         (name for name in missing if missing[name]), key=lambda name: (len(missing[name]), name)
     )
     unconstrained = replace(pod, node_selector=None, affinity=without_required_node_affinity(pod))
-    decision = view.decide(unconstrained, preempting=False)
-    if missing.get(decision.node_name):  # start with the node that the scheduler would pick
-        candidates = [decision.node_name, *(name for name in candidates if name != decision.node_name)]
+    best = best_node(view, unconstrained)
+    if missing.get(best):
+        candidates = [best, *(name for name in candidates if name != best)]
     for name in candidates[:MAX_LABELED_NODES]:
         added = missing[name]
         labels = [f"{key}={value}" for key, value in added.items()]

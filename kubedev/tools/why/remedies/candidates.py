@@ -9,7 +9,6 @@ Each change has a `cost`, which says how disruptive it is compared with the othe
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
-from itertools import islice
 from typing import Any
 
 from kubedev.api.immutable import replace
@@ -17,22 +16,17 @@ from kubedev.api.names import label_value_problems
 from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.selectors import Taint, Toleration
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why._lifecycle_taints import (
-    LEAVING,
-    find_signs_of_trouble,
-    is_initializing,
-    meaning_of,
-)
+from kubedev.tools.why._lifecycle_taints import LEAVING, hard_taints, is_reservation, meaning_of
+from kubedev.tools.why._node_facts import how_to_look_at
 from kubedev.tools.why._plugins.hardware import offered_instead, offers
 from kubedev.tools.why.amounts import format_amount
 from kubedev.tools.why.rejection_details import similar_names, volume_claim_names, with_claim
 from kubedev.tools.why.rejection_groups import Group, count_unhealthy
 from kubedev.tools.why.remedies._claimed_devices import propose_smaller_claims
 from kubedev.tools.why.remedies.add_labels import propose_label_changes
-from kubedev.tools.why.remedies.change import ProposedChange, edit_node, edit_pod
+from kubedev.tools.why.remedies.change import ProposedChange, best_node, edit_node, edit_pod
 from kubedev.tools.why.remedies.other_resources import is_misspelling, propose_other_resources
 from kubedev.tools.why.remedies.reduce_requests import cap_requests, container_request, pod_level_request
-from kubedev.tools.why.remedies.safety import kubectl_command
 from kubedev.tools.why.wording import format_taint
 
 __all__ = ["propose_changes"]
@@ -81,36 +75,42 @@ def propose_changes(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) ->
 
 def propose_tolerations(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[ProposedChange]:
     """Propose a toleration for each taint that blocks the pod, unless it says that the node can't run pods."""
-    for taint in dict.fromkeys(filter(None, (reserving_taint(view, group) for group in groups))):
+    for taint in dict.fromkeys(filter(None, (tolerable_taint(view, group) for group in groups))):
         exact = "" if label_value_problems(taint.value) else taint.value
-        operator = "Equal" if exact else "Exists"
+        # Exists would also tolerate the key's other values, and one of those may report a fault.
+        has_values = any(
+            one.key == taint.key and one.value for info in view.nodes for one in info.node.taints
+        )
+        operator = "Equal" if exact == taint.value and has_values else "Exists"
         added = Toleration(taint.key, operator, exact, taint.effect)
         fields = {"key": taint.key, "operator": operator, "value": exact, "effect": taint.effect}
         entry = json.dumps({name: value for name, value in fields.items() if value})
         # Kubernetes adds these taints when something is wrong with a node, so it's better to fix the node instead.
         from_condition = taint.key.startswith("node.kubernetes.io/")
+        name = format_taint(taint)
         yield ProposedChange(
             cost=60 if from_condition else 10,
             kind="toleration",
-            description=f"Tolerate the taint {format_taint(taint)}, if those nodes are meant for pods like this one",
+            description=f"Tolerate the taint {name}, if those nodes are meant for pods like this one"
+            if is_reservation(taint)
+            else f"Find out what the taint {name} is for first, "
+            "and tolerate it only if it reserves those nodes for pods like this one",
             instructions=f"Add this to the pod's spec.tolerations: {entry}",
             apply=edit_pod(partial(with_toleration, added=added)),
         )
 
 
-def reserving_taint(view: SchedulerView, group: Group) -> Taint | None:
-    """Return the taint that blocks the pod in a group, unless the pod should stay off those nodes."""
-    if group.taint is None or meaning_of(group.taint.key):
+def tolerable_taint(view: SchedulerView, group: Group) -> Taint | None:
+    """Return the taint that blocks the pod in a group, unless that taint says that the pod should stay away."""
+    if group.taint is None or meaning_of(group.taint):
         return None
-    if group.taint.key in SYSTEM_TAINTS and len(view.nodes) > 1:
-        return None
-    return group.taint if any(is_settled(view, name) for name in group.nodes) else None
+    return None if group.taint.key in SYSTEM_TAINTS and len(view.nodes) > 1 else group.taint
 
 
-def is_settled(view: SchedulerView, name: str) -> bool:
-    """Return whether nothing suggests that a node is starting, unhealthy, being upgraded or about to be deleted."""
-    info = view.node(name)
-    return info is not None and not is_initializing(info.node) and not find_signs_of_trouble(info.node)
+def least_tainted(view: SchedulerView, group: Group) -> list[Node]:
+    """Return a group's nodes, starting with those that have the fewest other taints in the way."""
+    nodes = (info.node for info in map(view.node, group.nodes) if info)
+    return sorted(nodes, key=lambda node: len(hard_taints(node)))
 
 
 def with_toleration(pod: Pod, added: Toleration) -> Pod:
@@ -121,25 +121,20 @@ def with_toleration(pod: Pod, added: Toleration) -> Pod:
 def propose_removing_taints(
     view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
 ) -> Iterator[ProposedChange]:
-    """Propose removing each blocking taint from one node.
-
-    We pick the node that the scheduler would choose if the pod tolerated the taint. If the scheduler wouldn't choose a
-    settled node from this group, we pick the first one.
-    """
+    """For each blocking taint, name the node that the pod would get without it, or else the least tainted one."""
     for group in groups:
-        taint = reserving_taint(view, group)
+        taint = tolerable_taint(view, group)
         if taint is None or taint.key.startswith("node.kubernetes.io/"):
             continue
-        added = Toleration(taint.key, "Exists", "", taint.effect)
-        name = view.decide(with_toleration(pod, added), preempting=False).node_name
-        name = next(one for one in (name, *group.nodes) if one in group.nodes and is_settled(view, one))
+        best = best_node(view, with_toleration(pod, Toleration(taint.key, "Exists", "", taint.effect)))
+        node = max(least_tainted(view, group), key=lambda node: node.name == best)
         yield ProposedChange(
             cost=27,
             kind="taint gone",
-            description=f"Find out why node {name} has the taint {format_taint(taint)}, "
-            "and remove it only if the node should be open to all pods",
-            instructions=kubectl_command("taint node", [name, f"{format_taint(taint)}-"]),
-            apply=edit_node(name, partial(without_taint, taint=taint)),
+            description=f"Node {node.name} has the taint {format_taint(taint)}",
+            description_if_enough=f"Node {node.name} has room, but it has the taint {format_taint(taint)}",
+            instructions=how_to_look_at(node, "Whether the taint stays is up to whoever added it."),
+            apply=edit_node(node.name, partial(without_taint, taint=taint)),
         )
 
 
@@ -151,31 +146,32 @@ def without_taint(node: Node, taint: Taint) -> dict[str, object]:
 def propose_recovering_nodes(
     view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
 ) -> Iterator[ProposedChange]:
-    """Propose getting an unhealthy or starting node ready, after which its controllers remove its taints."""
+    """Name the first few unhealthy or starting nodes, whose controllers remove their taints once they are ready."""
     for group in groups:
-        meaning = meaning_of(group.taint.key) if group.taint else None
-        for name in group.nodes[:3] if meaning else ():
-            if not is_leaving(view, name):
-                yield ProposedChange(
-                    cost=55,
-                    kind="node ready",
-                    description=f"Get node {name} ready",
-                    instructions="The component that added the taint should also remove it. Start with: "
-                    + kubectl_command("describe node", [name]),
-                    apply=edit_node(name, without_lifecycle_taints),
-                )
+        if group.taint is None or not is_temporary(group.taint):
+            continue
+        for node in least_tainted(view, group)[:3]:
+            yield ProposedChange(
+                cost=55,
+                kind="node ready",
+                description=f"Node {node.name} has a taint that suggests it can't run pods",
+                description_if_enough=f"Node {node.name} has room, but a taint suggests that it can't run pods",
+                instructions=how_to_look_at(
+                    node, "The component that added the taint should also remove it."
+                ),
+                apply=edit_node(node.name, without_temporary_taints),
+            )
 
 
-def is_leaving(view: SchedulerView, name: str) -> bool:
-    """Return whether a node's taints say that it is about to be deleted."""
-    info = view.node(name)
-    meanings = (meaning_of(taint.key) for taint in info.node.taints) if info else ()
-    return any(meaning and meaning.advice == LEAVING for meaning in meanings)
+def is_temporary(taint: Taint) -> bool:
+    """Return whether a taint reports a state that its node can recover from."""
+    meaning = meaning_of(taint)
+    return meaning is not None and meaning.advice != LEAVING
 
 
-def without_lifecycle_taints(node: Node) -> dict[str, object]:
+def without_temporary_taints(node: Node) -> dict[str, object]:
     """Return the node fields that change when a node becomes ready."""
-    return {"taints": tuple(one for one in node.taints if not meaning_of(one.key))}
+    return {"taints": tuple(one for one in node.taints if not is_temporary(one))}
 
 
 def propose_allowing_preemption(
@@ -221,16 +217,17 @@ def is_claim_in_use(view: SchedulerView, namespace: str, name: str) -> bool:
 
 
 def propose_uncordoning(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[ProposedChange]:
-    """Propose uncordoning each of the first few cordoned nodes that show no reason for their cordon."""
+    """Name the first few cordoned nodes."""
     for group in groups:
         if group.plugin == "NodeUnschedulable":
-            for name in islice((name for name in group.nodes if is_settled(view, name)), 5):
+            for node in least_tainted(view, group)[:5]:
                 yield ProposedChange(
                     cost=11,
                     kind="uncordon",
-                    description=f"Find out why node {name} was cordoned, and uncordon it only if that reason is gone",
-                    instructions=kubectl_command("uncordon", [name]),
-                    apply=edit_node(name, without_cordon),
+                    description=f"Node {node.name} is cordoned",
+                    description_if_enough=f"Node {node.name} has room, but it's cordoned",
+                    instructions=how_to_look_at(node, "Whether the cordon stays is up to whoever set it."),
+                    apply=edit_node(node.name, without_cordon),
                 )
 
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Node, Pod
+from kubedev.api.selectors import Toleration
 from kubedev.scheduler.queue.cluster_events import (
     ASSIGNED_POD_DELETE,
     ActionType,
@@ -46,10 +47,12 @@ class ProposedChange:
         cost: How disruptive the change is, relative to the others. Cheaper changes are suggested first. For example,
             adding a toleration costs 10, lowering a request costs 30, and adding a node costs 70.
         kind: An identifier for scripts. It appears in the JSON output, so it must not be reworded.
-        description: What to change.
+        description: What to change. If that would undo someone else's decision, such as a cordon, this only states
+            the fact, and `instructions` says where to look.
         instructions: How to make the change, as a sentence or a kubectl command.
         apply: A function that simulates the change.
         recreates_pod: Whether the pod has to be recreated, because the changed field is immutable.
+        description_if_enough: Replaces `description` if the pod fits after this change alone.
     """
 
     cost: int
@@ -58,6 +61,7 @@ class ProposedChange:
     instructions: str
     apply: ApplyChange = field(compare=False, repr=False)
     recreates_pod: bool = False
+    description_if_enough: str = ""
 
 
 def edit_pod(edit: Callable[[Pod], Pod]) -> ApplyChange:
@@ -102,6 +106,12 @@ def remove_pods(pods: Sequence[Pod]) -> ApplyChange:
         return view.with_claims(claims) if gone else view, pod, tuple(events)
 
     return apply
+
+
+def best_node(view: SchedulerView, pod: Pod) -> str:
+    """Return the node that the scheduler would choose if there were no PreferNoSchedule taints, or ""."""
+    tolerations = (*pod.tolerations, Toleration("", "Exists", "", "PreferNoSchedule"))
+    return view.decide(replace(pod, tolerations=tolerations), preempting=False).node_name
 
 
 def fits_without(view: SchedulerView, pod: Pod, others: Sequence[Pod]) -> bool:

@@ -8,6 +8,8 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 
 from kubedev.api.immutable import replace
+from kubedev.api.matching.label_selector import SelectorError, from_label_selector
+from kubedev.api.matching.node_selector import required_node_affinity
 from kubedev.api.objects import Node, Pod
 from kubedev.api.requests import Resource
 from kubedev.api.selectors import Taint
@@ -21,17 +23,19 @@ from kubedev.scheduler.preemption.preemption import DefaultPreemption, Preemptio
 from kubedev.scheduler.queue.cluster_events import NODE_ADD
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why._lifecycle_taints import meaning_of
+from kubedev.tools.why._lifecycle_taints import hard_taints, meaning_of
 from kubedev.tools.why.rejection_groups import Group
 from kubedev.tools.why.remedies._claimed_devices import find_device_holders
 from kubedev.tools.why.remedies.change import (
     ADD_NODE_KIND,
     ChangeResult,
     ProposedChange,
+    best_node,
     fits_without,
     remove_pods,
 )
-from kubedev.tools.why.remedies.safety import must_keep_running
+from kubedev.tools.why.remedies.safety import kubectl_command, must_keep_running
+from kubedev.tools.why.wording import abbreviate, format_count
 
 __all__ = ["propose_adding_node", "propose_removing_pods"]
 
@@ -46,22 +50,50 @@ NEW_NODE_NAME = "one-more-node"
 def propose_removing_pods(
     view: SchedulerView, pod: Pod, groups: tuple[Group, ...], failing: Sequence[Pod] = ()
 ) -> Iterator[ProposedChange]:
-    """Propose removing other pods to make room. `failing` pods go first, and the rest are chosen as in preemption.
+    """Name the pods that take up the room. `failing` pods go first, and the rest are chosen as in preemption.
 
     DaemonSet pods, static pods and the cluster's own components are never picked.
     """
     failing = [one for one in failing if not must_keep_running(one)]
     victims = choose_failing_first(view, pod, groups, failing) if failing else ()
     if victims := victims or choose_victims(view, pod, groups):
+        first = victims[0]
+        advice = (
+            "Ask the owner to fix or stop what is failing. The same workload may also have healthy pods."
+            if all(one in failing for one in victims)
+            else "Wait for the workload to finish, or ask its owner to move or stop it, which may lose work."
+        )
+        command = kubectl_command("describe pod", [first.name], f"--namespace={first.namespace}")
+        look = f"To see what controls {first.name}, run: {command}"
         yield ProposedChange(
             cost=50,
             kind="pods gone",
-            description=f"Free up node {victims[0].node_name} by removing {', '.join(map(key_of, victims))}",
-            instructions="Ask the owner to fix or stop what is failing. The same workload may also have healthy pods."
-            if all(one in failing for one in victims)
-            else "Wait for the workload to finish, or ask its owner to move or stop it, which may lose work.",
+            description=f"The room on node {first.node_name} is taken by {', '.join(map(key_of, victims))}",
+            instructions=" ".join((*describe_budgets(view, victims), advice, look)),
             apply=remove_pods(victims),
         )
+
+
+def describe_budgets(view: SchedulerView, pods: Sequence[Pod]) -> Iterator[str]:
+    """Quote each disruption budget that doesn't allow evicting all of these pods.
+
+    This follows the eviction API, for which an empty selector covers the whole namespace. Preemption ignores those.
+    """
+    for budget in view.state.listers.budgets:
+        try:
+            selector = from_label_selector(budget.selector)
+        except SelectorError:
+            continue
+        covered = [
+            one.name for one in pods if one.namespace == budget.namespace and selector.matches(one.labels)
+        ]
+        allowed = budget.disruptions_allowed
+        if covered and len(covered) > allowed:
+            limit = f"only {format_count(allowed, 'disruption')}" if allowed > 0 else "no disruptions"
+            yield (
+                f"The PodDisruptionBudget {budget.namespace}/{budget.name} covers {abbreviate(covered, 4)} "
+                f"and allows {limit}."
+            )
 
 
 def choose_failing_first(
@@ -69,7 +101,7 @@ def choose_failing_first(
 ) -> Sequence[Pod]:
     """Return the pods to remove from one node, with healthy ones only if removing the failing ones isn't enough."""
     after, _, _ = remove_pods(failing)(view, pod)
-    node = after.decide(pod, preempting=False).node_name
+    node = best_node(after, pod)
     healthy = () if node else choose_victims(after, pod, groups)
     node = healthy[0].node_name if healthy else node
     victims = [*(one for one in failing if one.node_name == node), *healthy]
@@ -114,19 +146,22 @@ def would_fit_if_empty(group: Group) -> bool:
     return all(cause.kind == "in use" for cause in group.causes)
 
 
-def propose_adding_node(view: SchedulerView) -> Iterator[ProposedChange]:
+def propose_adding_node(view: SchedulerView, pod: Pod | None = None) -> Iterator[ProposedChange]:
     """Propose adding a node of each type that the cluster has, starting with the most common type.
 
-    The new node is a copy of an existing one, and runs only that node's DaemonSet pods.
+    The new node is a copy of an existing one, and runs only that node's DaemonSet pods. If only some nodes of a
+    type match the selector of `pod`, they count as a type of their own.
     """
+    affinity = required_node_affinity(pod) if pod else None
     nodes_by_type: dict[object, list[NodeInfo]] = {}
     for info in view.nodes:
-        nodes_by_type.setdefault(node_type_key(info), []).append(info)
+        is_selected = affinity is not None and affinity.matches(info.node)
+        nodes_by_type.setdefault((node_type_key(info), is_selected), []).append(info)
     for similar in sorted(nodes_by_type.values(), key=lambda infos: -len(infos))[:MAX_NODE_TYPES]:
         info, node = similar[0], similar[0].node
         labels = {**node.labels, **({HOSTNAME: NEW_NODE_NAME} if HOSTNAME in node.labels else {})}
         new_node = replace(
-            node, name=NEW_NODE_NAME, labels=labels, unschedulable=False, taints=permanent_taints(node.taints)
+            node, name=NEW_NODE_NAME, labels=labels, unschedulable=False, taints=permanent_taints(node)
         )
         daemon_pods = [
             replace(one.pod, uid=f"{one.pod.uid}/{NEW_NODE_NAME}", node_name=NEW_NODE_NAME)
@@ -181,12 +216,14 @@ def node_type_key(info: NodeInfo) -> object:
         type_label,
         info.node.labels.get("topology.kubernetes.io/zone", ""),
         size,
-        permanent_taints(info.node.taints),
+        permanent_taints(info.node),
     )
 
 
-def permanent_taints(taints: tuple[Taint, ...]) -> tuple[Taint, ...]:
-    """Return the taints that don't come from a temporary node condition, such as `node.kubernetes.io/not-ready`."""
+def permanent_taints(node: Node) -> tuple[Taint, ...]:
+    """Return the hard taints that don't come from a temporary condition, such as `node.kubernetes.io/not-ready`."""
     return tuple(
-        one for one in taints if not one.key.startswith("node.kubernetes.io/") and not meaning_of(one.key)
+        one
+        for one in hard_taints(node)
+        if not one.key.startswith("node.kubernetes.io/") and not meaning_of(one)
     )

@@ -181,7 +181,7 @@ def extend_attempts(
         expensive = [*propose_removing_pods(attempt.view, attempt.pod, groups, failing)]
         if not attempt.changes:
             cheap += propose_stopping_old_pod_first(attempt.view, attempt.pod)
-            expensive += propose_adding_node(attempt.view)
+            expensive += propose_adding_node(attempt.view, attempt.pod)
         for change in (*cheap, *expensive):
             combination = frozenset((*attempt.changes, change))
             if combination in seen or change in attempt.changes:
@@ -231,4 +231,7 @@ def build_remedy(start: Attempt, decision: Decision, attempt: Attempt) -> Remedy
     if any(change.recreates_pod for change in attempt.changes):
         return Remedy(attempt.changes, attempt.node, True, "A new pod is queued immediately.", victims)
     requeued, reason = would_requeue(start.view.framework(start.pod), decision, start.pod, attempt.events)
-    return Remedy(attempt.changes, attempt.node, requeued, reason, victims)
+    changes = attempt.changes
+    if len(changes) == 1 and changes[0].description_if_enough and not victims:
+        changes = (replace(changes[0], description=changes[0].description_if_enough),)
+    return Remedy(changes, attempt.node, requeued, reason, victims)

@@ -329,25 +329,6 @@ def test_a_lifecycle_taint_is_explained_but_never_tolerated_or_removed(why, key)
     assert not any(key in move["what"] + move["how"] for move in moves)
 
 
-@pytest.mark.parametrize(
-    ("key", "labels", "is_safe"),
-    [
-        ("autoscaling.cast.ai/draining", [], False),
-        ("cni.istio.io/not-ready", [], False),
-        ("weave.works/kured-node-reboot", [], False),
-        ("kubernetes.azure.com/scalesetpriority", [], True),
-        ("startup.example.com/dedicated", [], True),
-        ("example.com/cache", ["registered"], False),
-        ("example.com/cache", ["registered", "initialized"], True),
-    ],
-)
-def test_an_unlisted_taint_is_judged_by_its_name_and_its_node(tmp_path, key, labels, is_safe):
-    worker = stored(tainted("worker", key), labels={f"karpenter.sh/{name}": "true" for name in labels})
-    (report,) = cluster_from(dump(tmp_path, worker, pod("web"))).why("web")["pods"]
-    suggested = {kind for moves in kinds(report) for kind in moves}
-    assert ("toleration" in suggested, "taint gone" in suggested) == (is_safe, is_safe)
-
-
 def test_a_pod_that_tolerates_a_dying_node_gets_a_note(why):
     web = pod("web", spec={"tolerations": [{"operator": "Exists"}]})
     report = why(tainted("worker", "karpenter.sh/disrupted"), web)

@@ -275,7 +275,7 @@ def test_topology_skew_is_explained_with_its_numbers(tmp_path: Path) -> None:
     assert fix(report, "toleration", "down:NoSchedule")["node"] == "c"
     assert fix(report, "taint gone", "down:NoSchedule")["node"] == "c"
     how = {move["how"] for one in report["remedies"] for move in one["moves"]}
-    assert "kubectl taint node c down:NoSchedule-" in how
+    assert mentions(how, "kubectl describe node c")
     assert ["spread over nodes that it tolerates"] in kinds(report)
 
 

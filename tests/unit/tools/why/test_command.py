@@ -114,7 +114,7 @@ def test_explain_lists_every_node(tmp_path: Path, capsys: pytest.CaptureFixture[
     assert main(["why", "--explain", dump(tmp_path, *nodes, pod("p")), "p"]) == 1
     out = capsys.readouterr().out
     assert all(f"  n{number:02d}: node(s) were unschedulable" in out for number in range(20))
-    assert "kubectl uncordon n00" in out
+    assert "kubectl describe node n00" in out
     assert "\x1b" not in out
 
 

@@ -51,10 +51,10 @@ def suggested(report):
         ("upgrade.example.com/state=california", False),
     ],
 )
-def test_a_node_in_maintenance_has_its_label_quoted_and_stays_cordoned(why, label, is_busy):
+def test_a_node_in_maintenance_has_its_label_quoted(why, label, is_busy):
     report = why(cordoned("n1", dict([label.split("=")])), asker(GPU))
     assert mentions(report["pods"][0]["groups"][0]["details"], label) == is_busy
-    assert ("uncordon" in suggested(report)) != is_busy
+    assert mentions(fix(report["pods"][0], "uncordon")["moves"][0]["how"], label) == is_busy
 
 
 def test_each_cordoned_node_is_judged_by_itself(why):
@@ -65,17 +65,23 @@ def test_each_cordoned_node_is_judged_by_itself(why):
 
 
 @pytest.mark.parametrize(
-    ("labels", "blocking"),
+    "blocking",
     [
-        ({UPGRADE: "drain-required"}, taint("hold")),
-        ({}, taint("example.com/state", "draining")),
-        ({}, taint("maintenance", "true")),
-        ({}, taint("node-role.kubernetes.io/control-plane")),
-        ({}, taint("CriticalAddonsOnly", "true")),
+        taint("example.com/state", "draining"),
+        taint("maintenance", "true"),
+        taint("autoscaling.cast.ai/draining"),
+        taint("cni.istio.io/not-ready"),
+        taint("weave.works/kured-node-reboot"),
+        taint("example.com/health-status", "UnschedulablePendingReboot"),
+        taint("example.com/GPUNotReady"),
+        taint("example.com/healthy", "false"),
+        taint(GPU, "faulty"),
+        taint("node-role.kubernetes.io/control-plane"),
+        taint("CriticalAddonsOnly", "true"),
     ],
 )
-def test_a_taint_that_protects_a_node_is_neither_tolerated_nor_removed(why, labels, blocking):
-    report = why(node("n1", {GPU: 1}, labels=labels, taints=[blocking]), node("cpu"), asker(GPU))
+def test_a_taint_that_protects_a_node_is_neither_tolerated_nor_removed(why, blocking):
+    report = why(node("n1", {GPU: 1}, taints=[blocking]), node("cpu"), asker(GPU))
     assert not suggested(report) & {"toleration", "taint gone"}
 
 
@@ -84,10 +90,90 @@ def test_the_only_node_may_run_workloads_next_to_the_control_plane(why):
     assert "taint gone" in suggested(why(only, asker(GPU)))
 
 
-def test_a_taint_is_removed_from_the_node_that_is_not_being_upgraded(why):
-    busy = node("n1", {GPU: 1}, labels={UPGRADE: "drain-required"}, taints=[taint("team")])
-    report = why(busy, node("n2", {GPU: 1}, taints=[taint("team")]), asker(GPU))
-    assert fix(report["pods"][0], "taint gone")["node"] == "n2"
+@pytest.mark.parametrize(
+    ("blocking", "is_known"),
+    [
+        (taint(GPU, "present"), True),
+        (taint("pool", "default"), True),
+        (taint("dedicated", "failover"), True),
+        (taint("kubernetes.azure.com/scalesetpriority", "spot"), True),
+        (taint(GPU, "ecc"), False),
+        (taint("startup.example.com/dedicated"), False),
+        (taint("example.com/interruptible", "true"), False),
+    ],
+)
+def test_the_reader_is_asked_to_find_out_what_an_unknown_taint_is_for(why, blocking, is_known):
+    (report,) = why(node("n1", {GPU: 1}, taints=[blocking]), asker(GPU))["pods"]
+    assert ("find out" in fix(report, "toleration")["moves"][0]["what"].lower()) != is_known
+
+
+def test_a_toleration_does_not_cover_a_fault_with_the_same_key(why):
+    nodes = node("good", {GPU: 1}, taints=[taint(GPU)]), node("bad", {GPU: 1}, taints=[taint(GPU, "faulty")])
+    how = fix(why(*nodes, asker(GPU))["pods"][0], "toleration")["moves"][0]["how"]
+    trainer = asker(GPU)
+    trainer["spec"]["tolerations"] = [json.loads(how[how.index("{") :])]
+    assert [why(one, trainer)["pods"][0]["scheduled"] for one in nodes] == [True, False]
+
+
+@pytest.mark.parametrize(
+    ("name", "status", "is_quoted"),
+    [
+        ("Ready", "Unknown", True),
+        ("GpuXidError", "True", True),
+        ("AcceleratedHardwareReady", "False", True),
+        ("GPUNotHealthy", "True", True),
+        ("NetworkUnavailable", "False", False),
+        ("KernelReady", "True", False),
+    ],
+)
+@pytest.mark.parametrize("reason", ["Seen", None])
+def test_only_abnormal_conditions_are_quoted(why, name, status, is_quoted, reason):
+    worker = cordoned("n1")
+    worker["status"]["conditions"] = [
+        {"type": name, "status": status, "reason": reason, "message": "a\nforged"}
+    ]
+    report = why(worker, asker(GPU))
+    assert mentions(fix(report["pods"][0], "uncordon")["moves"][0]["how"], name, status) == is_quoted
+    assert mentions(repr(report), "n1", name, status) == is_quoted
+    assert "\nforged" not in repr(report)
+
+
+@pytest.mark.parametrize(
+    ("namespace", "selector", "allowed", "is_quoted"),
+    [
+        ("default", {"matchLabels": {"app": "api"}}, 0, True),
+        ("default", {}, 0, True),
+        ("default", {"matchLabels": {"app": "api"}}, 1, False),
+        ("default", {"matchLabels": {"app": "db"}}, 0, False),
+        ("other", {}, 0, False),
+    ],
+)
+def test_a_budget_that_protects_the_pod_in_the_way_is_named(
+    tmp_path, namespace, selector, allowed, is_quoted
+):
+    fields = {
+        "spec": {"selector": selector},
+        "status": {"disruptionsAllowed": allowed},
+        "apiVersion": "policy/v1",
+    }
+    budget = test_device_plugins.stored("PodDisruptionBudget", "keep", namespace, **fields)
+    objects = world.node("n1"), world.pod("api", "n1", cpu="4"), world.pod("web"), budget
+    how = fix(world.explain(world.dump(tmp_path, *objects)), "pods gone")["moves"][0]["how"]
+    assert mentions(how, f"{namespace}/keep") == is_quoted
+
+
+def test_only_the_text_puts_the_readers_own_changes_first(why):
+    trainer = asker(GPU)
+    trainer["spec"]["nodeSelector"] = {"disk": "ssd"}
+    report = why(cordoned("n1", {"disk": "ssd"}), node("n2", {GPU: 1}), trainer)
+    assert kinds(report["pods"][0])[:2] == [["uncordon"], ["selector"]]
+    assert repr(report).index("-> n2") < repr(report).index("-> n1")
+
+
+def test_a_cordoned_node_that_is_full_is_not_said_to_have_room(why):
+    report = why(cordoned("n1"), other_pod("web", RUNNING, gpus=1), asker(GPU))
+    assert ["uncordon", "pods gone"] in kinds(report["pods"][0])
+    assert "has room" not in repr(report)
 
 
 @pytest.mark.parametrize(("namespace", "priority"), [("kube-system", 0), ("network", 2_000_000_000)])

@@ -69,11 +69,8 @@ def test_unneeded_change_is_dropped(tmp_path: Path) -> None:
     asked = select_by_name(read, "p").pod
     world = build_view(read, [asked])
     start = Attempt((), world, asked, allow_preemption=False)
-    moves = {
-        move.instructions: move
-        for move in propose_changes(world, asked, group_rejected_nodes(start.decision, world))
-    }
-    both = start.and_then(moves["kubectl uncordon a"]).and_then(moves["kubectl uncordon b"])
+    first, second = propose_changes(world, asked, group_rejected_nodes(start.decision, world))
+    both = start.and_then(first).and_then(second)
     assert both.scheduled
     assert len(drop_unneeded_changes(start, both).changes) == 1
     assert drop_unneeded_changes(start, both).scheduled

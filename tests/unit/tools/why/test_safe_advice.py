@@ -22,8 +22,8 @@ def test_commands_keep_each_name_in_one_shell_word(tmp_path):
     taint = {"key": "team", "value": "it's; a b", "effect": "NoSchedule"}
     nodes = [node("a b", {"taints": [taint]}), node("--all", {"unschedulable": True})]
     report = explain(dump(tmp_path, *nodes, pod("web")))
-    assert shlex.split(how(report, "taint gone"))[3:] == ["a b", "team=it's; a b:NoSchedule-"]
-    assert shlex.split(how(report, "uncordon")) == ["kubectl", "uncordon", "--", "--all"]
+    for kind, operands in (("taint gone", ["a b"]), ("uncordon", ["--", "--all"])):
+        assert shlex.split(how(report, kind).partition("kubectl ")[2]) == ["describe", "node", *operands]
 
 
 @pytest.mark.parametrize("value", ["", "true", "123", "it's"])
