@@ -8,7 +8,7 @@ from kubedev.api.defaults import default_pod
 from kubedev.api.field_reader import Fields
 from kubedev.api.objects import Pod
 from kubedev.scheduler.event_handlers import FINISHED_PHASES
-from kubedev.tools.dump.dump import Dump
+from kubedev.tools.dump.dump import Dump, was_rejected
 from kubedev.tools.dump.kinds import KINDS, Kind
 from kubedev.tools.dump.missing_kinds import Inventory, reported_pods
 from kubedev.tools.dump.scheduler_view import LoadedCluster
@@ -16,6 +16,7 @@ from kubedev.tools.dump.select_pods import SelectedPod, all_waiting
 from kubedev.tools.dump.sources import DumpError
 from kubedev.tools.why._plugins.daemon_sets import describe_excluded_nodes
 from kubedev.tools.why._quotas import describe_exceeded_quotas
+from kubedev.tools.why._workload_pods import describe_pods, find_trouble
 from kubedev.tools.why.unmodeled_input import KUEUE_LABEL
 from kubedev.tools.why.wording import abbreviate, format_count
 
@@ -97,7 +98,9 @@ def select_workload(
             f"several namespaces have a {found[0][0]} named {name}. Choose one with -n: {choices}"
         )
     if found:
-        return _summarize(cluster, found[0], members[found[0]])
+        workload = _summarize(cluster, found[0], members[found[0]])
+        workload.summary["lines"] += describe_pods(dump, members[found[0]])
+        return workload
     if any(pod.namespace == word for pod in dump.pods.values()) and not same_kind:
         return None  # a misspelled pod in a namespace that has the name of a kind
     kind, where = kind or same_kind[0][0], f" in namespace {namespace}" if namespace else ""
@@ -175,7 +178,7 @@ def _summarize(cluster: LoadedCluster, key: Key, pods: list[Pod]) -> SelectedWor
         blocked_by, doubts = job.summary["blocked_by"], job.doubts
         lines += job.summary["lines"]
     elif not active and fields.child("status").values.get("active") and kind == "CronJob":
-        doubts.append(f"{title} has an active Job without pods. {_how_to_add(cluster, 'Job')}".strip())
+        doubts.append(f"{title} has an active Job, but no active pods. {_how_to_add(cluster, 'Job')}".strip())
     elif wanted is not None and len(active) < wanted:
         lines.append(f"It should have {format_count(wanted, 'pod')}.")
         reported = sum(reported_pods(one.child("status")) for one in replica_sets or [fields])
@@ -190,10 +193,24 @@ def _summarize(cluster: LoadedCluster, key: Key, pods: list[Pod]) -> SelectedWor
         elif fields.child("spec").boolean("paused"):
             blocked_by = "suspension"
             lines.append(
-                "It is paused, so it creates no new ReplicaSet. Find out why before you run `kubectl rollout resume`, "
-                "which rolls out every change made since."
+                "It is paused, so it creates no new ReplicaSet. Ask whoever paused it, because resuming it "
+                "rolls out every change made since."
             )
-        elif all(pod.phase == "Running" for pod in active):  # otherwise, it may be waiting for a pod
+        elif any(pod.phase != "Running" for pod in active):
+            pass  # Its controller may be waiting for that pod, which gets a report of its own.
+        elif any(was_rejected(pod.phase, pod.reason) for pod in pods):
+            blocked_by = "admission"
+            lines.append(
+                "Some of its pods were rejected or terminated on their nodes. "
+                "If no new pods replace them, `kubectl describe` shows its events."
+            )
+        elif any(find_trouble(dump, pod) for pod in pods):
+            blocked_by = "unknown"
+            doubts.append(
+                f"{title} may lack pods because its controller waits while others are failing, not ready or "
+                "being deleted. `kubectl describe` shows its events."
+            )
+        else:
             blocked_by = "unknown"
             doubts.append(
                 f"The input doesn't show why {title} lacks pods. `kubectl describe` shows its events."

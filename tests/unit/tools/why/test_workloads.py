@@ -139,6 +139,49 @@ def test_failed_indexes_need_no_pods(why):
     assert (status, report["workload"]["wanted"]) == (0, 1)
 
 
+REJECTED = {"phase": "Failed", "reason": "UnexpectedAdmissionError", "message": "Allocate failed"}
+
+
+def container(state, **fields):
+    return {"containerStatuses": [{"name": "main", "ready": False, "state": state}], **fields}
+
+
+@pytest.mark.parametrize(
+    ("status", "fact"),
+    [
+        (REJECTED, "UnexpectedAdmissionError"),
+        (container({"waiting": {"reason": "CrashLoopBackOff"}}), "CrashLoopBackOff"),
+        (container({"waiting": {"reason": "ErrImagePull"}}, phase="Pending"), "ErrImagePull"),
+        (container({"running": {}}), "not ready"),
+        (container({"terminated": {"exitCode": 3}}, phase="Failed"), "Failed"),
+    ],
+)
+@pytest.mark.parametrize("parallelism", [1, 9])
+def test_every_pod_in_trouble_is_counted_and_the_cause_is_not_called_unknown(why, status, fact, parallelism):
+    members = [pod("fine", "worker"), *(pod(f"bad-{number}", "worker", status=status) for number in range(5))]
+    _, report = why(
+        [job(parallelism=parallelism), *(owned(one, "Job", "tune") for one in members)], "job/tune"
+    )
+    assert mentions(report["workload"]["lines"], "5", "worker", fact)
+    assert not mentions(report["workload"]["lines"], "default/fine")
+    assert not any("doesn't show" in doubt or "Quota" in doubt for doubt in report["uncertain"])
+
+
+@pytest.mark.parametrize(("active", "expected"), [([], (1, "admission")), ([pod("new", "worker")], (0, ""))])
+def test_rejected_pods_only_block_a_workload_until_they_are_replaced(why, active, expected):
+    members = [owned(one, "Job", "tune") for one in (pod("old", "worker", status=REJECTED), *active)]
+    status, report = why([job(), *members], "job/tune")
+    assert (status, report["workload"]["blocked_by"]) == expected
+
+
+@pytest.mark.parametrize(("phase", "is_named"), [("Running", True), ("Succeeded", False)])
+def test_a_node_whose_pods_hold_more_devices_than_it_offers_is_named(why, phase, is_named):
+    stranger = pod("stranger", "gpus", status={"phase": phase}, gpu="3")
+    member = owned(pod("first", "gpus", gpu="2"), "Job", "tune")
+    _, report = why([node("gpus", gpu="4"), job(), member, stranger], "job/tune")
+    assert mentions(report["workload"]["lines"], "gpus", GPU, "4", "5") == is_named
+
+
 def test_an_existing_pod_wins_over_a_workload(why):
     objects = [
         job(suspend=True),
