@@ -28,6 +28,8 @@ def find_trouble(dump: Dump, pod: Pod) -> str:
         return "Being deleted"
     if not pod.node_name:
         return ""
+    if pod.phase == "Unknown":
+        return "In an unknown state"
     blocker = find_blocker(dump, pod)
     if blocker and blocker.is_failing:
         return f"Failing in {blocker}"
@@ -76,6 +78,8 @@ def _describe_overcommitted_nodes(dump: Dump, pods: Sequence[Pod]) -> Iterator[s
     resources = {
         name for pod in pods for name in compute_pod_resource_request(pod).scalar_resources if "/" in name
     }
+    # If no node lists a resource, a scheduler extender or a DRA driver may provide it.
+    resources &= {name for node in dump.nodes for name in node.allocatable}
     if not resources:
         return
     held: dict[str, Counter[str]] = {name: Counter() for name in names}
@@ -83,8 +87,8 @@ def _describe_overcommitted_nodes(dump: Dump, pods: Sequence[Pod]) -> Iterator[s
         if pod.node_name in names and pod.phase not in FINISHED_PHASES:
             held[pod.node_name].update(compute_pod_resource_request(pod).scalar_resources)
     for node in dump.nodes:
-        for resource in sorted(resources & node.allocatable.keys()):
-            allocatable = node.allocatable[resource].value()
+        for resource in sorted(resources):
+            allocatable = node.allocatable[resource].value() if resource in node.allocatable else 0
             if node.name in held and held[node.name][resource] > allocatable:
                 yield (
                     f"Node {node.name} has {allocatable} allocatable {resource}, but its pods hold "

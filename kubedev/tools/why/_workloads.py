@@ -204,12 +204,9 @@ def _summarize(cluster: LoadedCluster, key: Key, pods: list[Pod]) -> SelectedWor
                 "Some of its pods were rejected or terminated on their nodes. "
                 "If no new pods replace them, `kubectl describe` shows its events."
             )
-        elif any(find_trouble(dump, pod) for pod in pods):
+        elif delay := _describe_delay(dump, kind, pods):
             blocked_by = "unknown"
-            doubts.append(
-                f"{title} may lack pods because its controller waits while others are failing, not ready or "
-                "being deleted. `kubectl describe` shows its events."
-            )
+            doubts.append(f"{title} may lack pods because {delay}. `kubectl describe` shows its events.")
         else:
             blocked_by = "unknown"
             doubts.append(
@@ -237,6 +234,17 @@ def _summarize(cluster: LoadedCluster, key: Key, pods: list[Pod]) -> SelectedWor
     selected += (SelectedPod(dump.pod(f"{namespace}/{pod.name}")) for pod in unstarted[:3])
     summary = {"kind": kind, "name": f"{namespace}/{name}", "active": len(active), "wanted": wanted}
     return SelectedWorkload(selected, summary | {"blocked_by": blocked_by, "lines": lines}, doubts)
+
+
+def _describe_delay(dump: Dump, kind: str, pods: list[Pod]) -> str:
+    """Say why a controller may be waiting before it creates more pods, or return "" if its pods give no reason."""
+    if any(pod.deletion_timestamp is not None for pod in pods):
+        return "its controller is waiting for old pods to terminate"
+    if kind == "StatefulSet" and any(find_trouble(dump, pod) for pod in pods):
+        return "a StatefulSet normally waits for each pod to be ready before it creates the next one"
+    if kind in ("Job", "DaemonSet") and any(pod.phase == "Failed" for pod in pods):
+        return "its controller backs off after a pod fails"
+    return ""
 
 
 def _condition(workload: Fields, name: str) -> Fields | None:

@@ -146,25 +146,45 @@ def container(state, **fields):
     return {"containerStatuses": [{"name": "main", "ready": False, "state": state}], **fields}
 
 
+CRASHING = container({"waiting": {"reason": "CrashLoopBackOff"}})
+
+
 @pytest.mark.parametrize(
     ("status", "fact"),
     [
         (REJECTED, "UnexpectedAdmissionError"),
-        (container({"waiting": {"reason": "CrashLoopBackOff"}}), "CrashLoopBackOff"),
+        (CRASHING, "CrashLoopBackOff"),
+        ({"phase": "Unknown"}, "unknown"),
         (container({"waiting": {"reason": "ErrImagePull"}}, phase="Pending"), "ErrImagePull"),
         (container({"running": {}}), "not ready"),
         (container({"terminated": {"exitCode": 3}}, phase="Failed"), "Failed"),
     ],
 )
-@pytest.mark.parametrize("parallelism", [1, 9])
-def test_every_pod_in_trouble_is_counted_and_the_cause_is_not_called_unknown(why, status, fact, parallelism):
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet", "Job", "PyTorchJob"])
+def test_every_pod_in_trouble_is_counted(why, status, fact, kind):
     members = [pod("fine", "worker"), *(pod(f"bad-{number}", "worker", status=status) for number in range(5))]
-    _, report = why(
-        [job(parallelism=parallelism), *(owned(one, "Job", "tune") for one in members)], "job/tune"
-    )
+    _, report = why([owned(one, kind, "tune") for one in members], f"{kind}/tune")
     assert mentions(report["workload"]["lines"], "5", "worker", fact)
     assert not mentions(report["workload"]["lines"], "default/fine")
-    assert not any("doesn't show" in doubt or "Quota" in doubt for doubt in report["uncertain"])
+
+
+@pytest.mark.parametrize(
+    ("kind", "status", "is_explained"),
+    [
+        ("Deployment", REJECTED, True),
+        ("Deployment", CRASHING, False),
+        ("StatefulSet", CRASHING, True),
+        ("Job", {"phase": "Failed"}, True),
+        ("Job", CRASHING, False),
+    ],
+)
+def test_a_quota_is_suspected_only_if_the_pods_do_not_explain_the_missing_ones(
+    why, kind, status, is_explained
+):
+    spec = {"replicas": 3, "selector": {"matchLabels": {"app": "bad"}}, "template": TEMPLATE}
+    workload = job(parallelism=3) if kind == "Job" else make(kind, "tune", "apps/v1", spec=spec)
+    _, report = why([workload, owned(pod("bad", "worker", status=status), kind, "tune")], f"{kind}/tune")
+    assert any("ResourceQuota" in doubt for doubt in report["uncertain"]) != is_explained
 
 
 @pytest.mark.parametrize(("active", "expected"), [([], (1, "admission")), ([pod("new", "worker")], (0, ""))])
@@ -180,6 +200,12 @@ def test_a_node_whose_pods_hold_more_devices_than_it_offers_is_named(why, phase,
     member = owned(pod("first", "gpus", gpu="2"), "Job", "tune")
     _, report = why([node("gpus", gpu="4"), job(), member, stranger], "job/tune")
     assert mentions(report["workload"]["lines"], "gpus", GPU, "4", "5") == is_named
+
+
+@pytest.mark.parametrize(("others", "is_named"), [([node("gpus", gpu="4")], True), ([], False)])
+def test_a_node_that_has_lost_a_resource_is_named_if_other_nodes_list_it(why, others, is_named):
+    _, report = why([*others, job(), owned(pod("first", "worker", gpu="2"), "Job", "tune")], "job/tune")
+    assert mentions(report["workload"]["lines"], "worker", GPU) == is_named
 
 
 def test_an_existing_pod_wins_over_a_workload(why):
