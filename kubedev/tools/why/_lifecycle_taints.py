@@ -8,7 +8,6 @@ import re
 from collections.abc import Iterator, Mapping
 from fnmatch import fnmatchcase
 from functools import lru_cache
-from itertools import chain
 from typing import NamedTuple
 
 from kubedev.api.objects import Node
@@ -75,7 +74,7 @@ GUESSES: Mapping[str, Meaning] = {
     ),
     r"(not |un)(ready|healthy|reachable|schedulable|available|initiali[sz]ed)|notready|(ready|healthy) false"
     r"|start ?up|out of|reboot|remediat|upgrad|for update|in ?progress|maintenance|quarantin|cordon|repair|replac"
-    r"|fault|error|broken|degraded|problem|xid|(fail|failed|failing|failure|bad|offline)\b": Meaning(
+    r"|fault|error|broken|degraded|problem|xid|(fail|failed|failing|failure|fatal|bad|offline)\b": Meaning(
         "the node can't run pods at the moment, judging by those words",
         "Wait for the node, or add another one.",
     ),
@@ -96,14 +95,21 @@ def words_in(name: str) -> str:
 @lru_cache(maxsize=256)
 def meaning_of(taint: Taint) -> Meaning | None:
     """Return what a taint says about its node's state, or None if it doesn't seem to be about that."""
+    if GROUPING_KEY.fullmatch(taint.key) and " " in words_in(taint.value):
+        return None  # One word of a longer name, as in `team=error-analysis`, says too little.
     known = (meaning for pattern, meaning in MEANINGS.items() if fnmatchcase(taint.key, pattern))
+    return next(known, None) or _guess_meaning(taint)
+
+
+def _guess_meaning(taint: Taint) -> Meaning | None:
     words = words_in(f"{taint.key.rpartition('/')[2]}={taint.value}")
-    guessed = (meaning for pattern, meaning in GUESSES.items() if re.search(rf"\b({pattern})", words))
-    return next(chain(known, guessed), None)
+    return next((one for pattern, one in GUESSES.items() if re.search(rf"\b({pattern})", words)), None)
 
 
 def is_reservation(taint: Taint) -> bool:
     """Return whether a taint has the usual form of one that reserves nodes, such as `team=research`."""
+    if _guess_meaning(taint):
+        return False
     return bool(GROUPING_KEY.fullmatch(taint.key) or RESERVATION.fullmatch(f"{taint.key}={taint.value}"))
 
 

@@ -41,8 +41,8 @@ def describe_conditions(node: Node) -> Iterator[str]:
     abnormal = list(filter(is_abnormal, node.conditions))
     for one in abnormal[:MAX_CONDITIONS]:
         reason = f" ({one.reason})" if one.reason else ""
-        message = f': "{one.message.strip()}"' if one.message else "."
-        yield f"Node {node.name} has the condition {one.type}={one.status}{reason}{message}"
+        message = f': "{one.message.strip()}"' if one.message else ""
+        yield f"Node {node.name} has the condition {one.type}={one.status}{reason}{message}."
     if others := [f"{one.type}={one.status}" for one in abnormal[MAX_CONDITIONS:]]:
         yield f"Node {node.name} also has {abbreviate(others, 8)}."
 

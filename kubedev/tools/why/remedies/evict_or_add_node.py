@@ -24,6 +24,7 @@ from kubedev.scheduler.queue.cluster_events import NODE_ADD
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why._lifecycle_taints import hard_taints, meaning_of
+from kubedev.tools.why._node_facts import describe_conditions
 from kubedev.tools.why.rejection_groups import Group
 from kubedev.tools.why.remedies._claimed_devices import find_device_holders
 from kubedev.tools.why.remedies.change import (
@@ -65,11 +66,13 @@ def propose_removing_pods(
         )
         command = kubectl_command("describe pod", [first.name], f"--namespace={first.namespace}")
         look = f"To see what controls {first.name}, run: {command}"
+        info = view.node(first.node_name)
+        conditions = describe_conditions(info.node) if info else ()
         yield ProposedChange(
             cost=50,
             kind="pods gone",
             description=f"The room on node {first.node_name} is taken by {', '.join(map(key_of, victims))}",
-            instructions=" ".join((*describe_budgets(view, victims), advice, look)),
+            instructions=" ".join((*describe_budgets(view, victims), *conditions, advice, look)),
             apply=remove_pods(victims),
         )
 

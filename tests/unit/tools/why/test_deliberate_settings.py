@@ -76,6 +76,7 @@ def test_each_cordoned_node_is_judged_by_itself(why):
         taint("example.com/GPUNotReady"),
         taint("example.com/healthy", "false"),
         taint(GPU, "faulty"),
+        taint("pool", "quarantine"),
         taint("node-role.kubernetes.io/control-plane"),
         taint("CriticalAddonsOnly", "true"),
     ],
@@ -98,6 +99,7 @@ def test_the_only_node_may_run_workloads_next_to_the_control_plane(why):
         (taint("dedicated", "failover"), True),
         (taint("kubernetes.azure.com/scalesetpriority", "spot"), True),
         (taint(GPU, "ecc"), False),
+        (taint("team", "error-analysis"), False),
         (taint("startup.example.com/dedicated"), False),
         (taint("example.com/interruptible", "true"), False),
     ],
@@ -160,6 +162,13 @@ def test_a_budget_that_protects_the_pod_in_the_way_is_named(
     objects = world.node("n1"), world.pod("api", "n1", cpu="4"), world.pod("web"), budget
     how = fix(world.explain(world.dump(tmp_path, *objects)), "pods gone")["moves"][0]["how"]
     assert mentions(how, f"{namespace}/keep") == is_quoted
+
+
+def test_a_fault_is_quoted_before_anyone_makes_room_on_that_node(why):
+    worker = node("n1", {GPU: 1})
+    worker["status"]["conditions"] = [{"type": "GpuXidError", "status": "True"}]
+    report = why(worker, other_pod("web", RUNNING, gpus=1), asker(GPU))
+    assert mentions(fix(report["pods"][0], "pods gone")["moves"][0]["how"], "GpuXidError")
 
 
 def test_only_the_text_puts_the_readers_own_changes_first(why):
