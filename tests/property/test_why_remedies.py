@@ -3,7 +3,7 @@
 import json
 import re
 
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from kubedev import cluster_from
@@ -49,7 +49,7 @@ def clusters(draw):
             ],
         }
         devices = draw(st.sampled_from([{}, {"gpu": "1"}, {"gpu": "2"}]))
-        worker = node(name, spec, **devices)
+        worker = node(name, spec, draw(st.sampled_from([{}, {GPU: "2"}])), **devices)
         worker["metadata"]["labels"] |= draw(st.dictionaries(KEYS | st.just("pool"), VALUES, max_size=2))
         worker["status"]["conditions"] = draw(st.lists(CONDITIONS, max_size=2))
         nodes.append(worker)
@@ -79,6 +79,12 @@ def remedies_in(folder, nodes, pods):
     }
 
 
+def one_faulty_device_and_a_crashing_plugin_elsewhere():
+    nodes = [node("a", capacity={GPU: "2"}, gpu="1"), node("b", {"taints": []})]
+    return nodes, [pod("nvidia-device-plugin-b", "b", PLUGIN, CRASHING), pod("trainer", gpu="2")]
+
+
+@example(one_faulty_device_and_a_crashing_plugin_elsewhere(), "nvidia.com/gpu.present", "true", 1)
 @settings(max_examples=100, deadline=None)
 @given(clusters(), KEYS, VALUES, st.integers(0, 2))
 def test_an_unselected_label_or_a_soft_taint_removes_no_remedy(tmp_path_factory, cluster, key, value, index):

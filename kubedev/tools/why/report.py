@@ -21,12 +21,14 @@ from kubedev.scheduler.status import Status
 from kubedev.tools.dump.dump import Dump, was_rejected
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.dump.select_pods import SelectedPod
+from kubedev.tools.why._plugins.diagnosis import diagnose_plugin
 from kubedev.tools.why._repeated_rejections import describe_repeated_rejections
 from kubedev.tools.why.amounts import amounts_by_name
 from kubedev.tools.why.certainty import Verdict, collect_caveats
 from kubedev.tools.why.findings import (
     OTHER_SCHEDULER,
     PLUGIN_DOWN,
+    Finding,
     check_device_plugins,
     describe_failing_holders,
     detect_kueue_gate,
@@ -52,11 +54,12 @@ from kubedev.tools.why.new_pods import (
 from kubedev.tools.why.overflow import describe_overflows
 from kubedev.tools.why.placement import place
 from kubedev.tools.why.rejection_groups import (
+    count_unhealthy,
     filter_statuses,
     group_rejected_nodes,
     shortages_in,
 )
-from kubedev.tools.why.remedies.search import find_remedies, preemption_of
+from kubedev.tools.why.remedies.search import Remedy, find_remedies, preemption_of
 from kubedev.tools.why.requeue_events import events_waited_for
 from kubedev.tools.why.unmodeled_input import describe_unmodeled_input
 from kubedev.tools.why.wording import abbreviate, format_port
@@ -64,11 +67,6 @@ from kubedev.tools.why.wording import abbreviate, format_port
 __all__ = ["VERSION", "build_report", "explain_pod"]
 
 VERSION = "kubedev.why/v1"
-MISLEADING_CHANGES = {
-    PLUGIN_DOWN: ("devices healthy again",),
-    OTHER_SCHEDULER: ("request removed", "resource name"),
-}
-"""For each kind of finding, the kinds of changes to leave out, because they would fix the wrong thing."""
 Values = dict[str, Any]
 
 
@@ -289,8 +287,7 @@ def decision_report(
     ]
     findings.sort(key=lambda finding: (finding.kind != PLUGIN_DOWN, finding.guess))
     remedies = find_remedies(view, pod, decision, groups, [holder for holder, _ in failing])
-    misleading = {kind for finding in findings for kind in MISLEADING_CHANGES.get(finding.kind, ())}
-    remedies = tuple(one for one in remedies if not misleading & {change.kind for change in one.changes})
+    remedies = tuple(one for one in remedies if not fixes_wrong_thing(dump, view, pod, findings, one))
     return report | {
         "findings": list(map(finding_to_json, findings)),
         "groups": list(map(group_to_json, groups)),
@@ -299,6 +296,22 @@ def decision_report(
         "queue": {"events": {plugin: list(events) for plugin, events in events_by_plugin.items()}},
         **({"nodes": node_results(view, decision)} if include_node_results else {}),
     }
+
+
+def fixes_wrong_thing(
+    dump: Dump, view: SchedulerView, pod: Pod, findings: Sequence[Finding], remedy: Remedy
+) -> bool:
+    """Return whether a remedy blames a resource that another scheduler counts, or devices whose plugin is down."""
+    changes = {change.kind for change in remedy.changes}
+    if changes & {"request removed", "resource name"} and any(
+        one.kind == OTHER_SCHEDULER for one in findings
+    ):
+        return True
+    if "devices healthy again" not in changes or not (info := view.node(remedy.node)):
+        return False
+    requested = compute_pod_resource_request(pod).scalar_resources
+    unhealthy = (name for name in requested if count_unhealthy(name, info.node))
+    return any(diagnose_plugin(dump, pod, name, [info.node]).is_down for name in unhealthy)
 
 
 def differing_condition(pod: Pod, message: str) -> Values | None:
