@@ -48,9 +48,11 @@ def describe_free_device_classes(view: SchedulerView) -> Iterator[str]:
     """Yield a line for each DeviceClass that has unallocated GPUs, or for each driver if the input has no classes."""
     classes = view.state.listers.claims.classes
     devices = list(islice(_free_gpus(view), MAX_DEVICES))
-    for driver in () if classes else sorted({device.slice.driver for _, device in devices}):
-        nodes = dict.fromkeys(node for node, device in devices if device.slice.driver == driver)
-        yield f"The driver {driver} has devices on {abbreviate(list(nodes), 4)}, but the input has no DeviceClasses."
+    if not classes:
+        for driver in sorted({device.slice.driver for _, device in devices}):
+            nodes = dict.fromkeys(node for node, device in devices if device.slice.driver == driver)
+            names = abbreviate(list(nodes), 4)
+            yield f"The driver {driver} has devices on {names}, but the input has no DeviceClasses."
     for name in sorted(classes):
         request = RequestData(ResourceClaim(name), DeviceRequest(name), classes[name], "")
         free = {}
@@ -66,7 +68,9 @@ def describe_free_device_classes(view: SchedulerView) -> Iterator[str]:
 def _free_gpus(view: SchedulerView) -> Iterator[tuple[str, PoolDevice]]:
     claims = view.state.listers.claims
     slices, in_use = tuple(one for one in claims.offered() if GPU_DRIVER.search(one.driver)), claims.in_use()
-    for info in view.nodes if slices else ():
+    if not slices:
+        return
+    for info in view.nodes:
         with suppress(ValueError):  # an invalid node selector
             for pool in gather_pools(slices, info.node):
                 yield from (

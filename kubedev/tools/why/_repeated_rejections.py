@@ -26,8 +26,10 @@ def describe_repeated_rejections(
 
     The problem is ongoing if there were several rejections, and the node hasn't started a similar pod since.
     """
+    if not any(node for _, node in predictions):
+        return
     failed: dict[str, list[Pod]] = {}
-    for other in dump.pods.values() if any(node for _, node in predictions) else ():
+    for other in dump.pods.values():
         if other.phase == "Failed" and other.reason.startswith(UNFORESEEABLE_REASONS + SPEC_REASONS):
             failed.setdefault(other.node_name, []).append(other)
     for pod, node in predictions:

@@ -269,7 +269,9 @@ def _wanted_pods(kind: str, workload: Fields) -> int | None:
 
 def _blocked_job(cluster: LoadedCluster, key: Key, pods: list[Pod]) -> SelectedWorkload | None:
     """Return the summary of the first Job that a CronJob or a JobSet owns and that can't create its pods."""
-    for job in _children_of(cluster.dump, key, "Job") if key[0] != "Job" else ():
+    if key[0] == "Job":
+        return None
+    for job in _children_of(cluster.dump, key, "Job"):
         members = [pod for pod in pods if any(owner.name == job[2] for owner in pod.owner_references)]
         if (found := _summarize(cluster, job, members)).summary["blocked_by"]:
             return found

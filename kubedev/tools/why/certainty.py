@@ -210,7 +210,9 @@ def describe_extenders(dump: Dump, verdicts: Sequence[Verdict]) -> Iterator[tupl
     An extender is a webhook that filters or scores nodes. It can only rule out more nodes, so it can't help a pod
     that doesn't fit. Go: `IsInterested`.
     """
-    for extender in dump.scheduler.values.get("extenders") or () if dump.scheduler else ():
+    if not dump.scheduler:
+        return
+    for extender in dump.scheduler.values.get("extenders") or ():
         managed = {one["name"] for one in extender.get("managedResources") or ()}
         affected = [
             one

@@ -180,7 +180,9 @@ def find_failing_holders(
     holders = [dump.pods[key] for key in sorted(claimants) if key in dump.pods]
     for group in groups:
         short = [one.resource for one in group.causes if one.kind == "in use" and "/" in one.resource]
-        for info in filter(None, map(view.node, group.nodes if short else ())):
+        if not short:
+            continue
+        for info in filter(None, map(view.node, group.nodes)):
             holders += (one.pod for one in info.pods if any(map(one.resource.get, short)))
     holders = [pod for pod in holders if pod.deletion_timestamp is None]  # The others are meant to exit.
     blockers = ((pod, find_blocker(dump, pod)) for pod in holders[:MAX_CHECKED_HOLDERS])
@@ -214,10 +216,12 @@ def detect_kueue_gate(pod: Pod) -> Iterator[Finding]:
 def detect_partly_started_jobs(view: SchedulerView, pod: Pod, groups: Sequence[Group]) -> Iterator[Finding]:
     """Recognize a Job whose other pods hold devices while this one waits for some."""
     jobs = [owner for owner in pod.owner_references if owner.kind.endswith("Job")]
+    if not jobs:
+        return
     short = {cause.resource for group in groups for cause in group.causes if cause.kind == "in use"}
     started = [
         key_of(one.pod)
-        for info in (view.nodes if jobs else ())
+        for info in view.nodes
         for one in info.pods
         if jobs[0] in one.pod.owner_references and one.pod.namespace == pod.namespace
         if any("/" in name and one.resource.get(name) for name in short)

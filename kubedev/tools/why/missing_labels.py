@@ -34,10 +34,11 @@ def describe_mismatch(pod: Pod, node: Node) -> tuple[str, str]:
     unmet = [one for one in required.node_selector.requirements if not one.matches(node.labels)]
     parts, terms = list(map(_format_requirement, unmet)), required.terms or ()
     options = []
-    for term in () if any(term.matches(node) for term in terms) else terms:
-        failed = [one for one in term.labels.requirements if not one.matches(node.labels)]
-        options.append(" and ".join(map(_format_requirement, failed or term.fields)))
-        unmet += failed
+    if not any(term.matches(node) for term in terms):
+        for term in terms:
+            failed = [one for one in term.labels.requirements if not one.matches(node.labels)]
+            options.append(" and ".join(map(_format_requirement, failed or term.fields)))
+            unmet += failed
     if options := list(dict.fromkeys(filter(None, options))):
         parts.append(f"either {', or '.join(options)}" if len(options) > 1 else options[0])
     keys = dict.fromkeys(one.key for one in unmet if one.key in node.labels)

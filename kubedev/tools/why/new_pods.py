@@ -104,7 +104,9 @@ def warn_about_pending_affinity(unschedulable: Iterable[Pod], fitting: Sequence[
     for pod in unschedulable:
         terms = pod.affinity.pod_affinity.required if pod.affinity and pod.affinity.pod_affinity else ()
         selectors = [from_label_selector(term.label_selector) for term in terms]
-        for other in fitting if selectors else ():
+        if not selectors:
+            continue
+        for other in fitting:
             if all(selector.matches(other.labels) for selector in selectors):
                 yield (
                     f"{key_of(pod)} must run near a pod such as {key_of(other)}, which has no node yet. "

@@ -110,7 +110,9 @@ def group_rejected_nodes(decision: Decision, view: SchedulerView) -> tuple[Group
             *describe_claim_failure(view, decision.pod, status),
         )
         return (Group(status.plugin, status.reasons, names, details=details),)
-    for info in view.nodes if statuses else ():
+    if not statuses:
+        return ()
+    for info in view.nodes:
         status = statuses[info.name]
         causes = tuple(cause_of(shortage, info.node) for shortage in shortages_in(status))
         # Since Kubernetes 1.34, the scheduler's message doesn't name the taint. We group by the taint itself, because

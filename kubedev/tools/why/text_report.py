@@ -296,8 +296,9 @@ class ReportFormatter:
             yield "  It retries when the cluster changes in a way that might help, or after about five minutes."
             if self._explain:
                 yield "  Each retry waits for a backoff, which starts at 1 second and doubles up to 10 seconds."
-        for plugin, events in queue["events"].items() if self._explain else ():
-            yield f"  {plugin} can requeue the pod on these events: {describe_events(events)}"
+        if self._explain:
+            for plugin, events in queue["events"].items():
+                yield f"  {plugin} can requeue the pod on these events: {describe_events(events)}"
 
     def format_rejection(self, rejection: Values) -> Iterator[str]:
         """Explain why a kubelet rejected or terminated a pod."""

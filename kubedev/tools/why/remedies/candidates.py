@@ -196,7 +196,9 @@ def propose_similar_claims(
     """Propose replacing a missing PersistentVolumeClaim with an unused one, if its name looks like a typo."""
     existing = volume_claim_names(view, pod.namespace)
     for name in [volume.claim_name for volume in pod.volumes if volume.claim_name]:
-        for other in similar_names(name, existing) if name not in existing else ():
+        if name in existing:
+            continue
+        for other in similar_names(name, existing):
             if not is_misspelling(name, other) or is_claim_in_use(view, pod.namespace, other):
                 continue
             yield ProposedChange(

@@ -96,14 +96,16 @@ def remove_pods(pods: Sequence[Pod]) -> ApplyChange:
             cache = cache.remove_pod(other)
         events: list[ObjectEvent] = [(ASSIGNED_POD_DELETE, other, None) for other in pods]
         gone = {(other.namespace, other.name) for other in pods if other.resource_claims}
+        view = view.with_cache(cache)
+        if not gone:
+            return view, pod, tuple(events)
         claims = view.state.listers.claims
-        for claim in claims.claims.values() if gone else ():
+        for claim in claims.claims.values():
             if claim.reserved_for and all((claim.namespace, one.name) in gone for one in claim.reserved_for):
                 released = replace(claim, allocation=None, reserved_for=())
                 claims = claims.seen(claim, released)
                 events.append((ClusterEvent("ResourceClaim", ActionType.UPDATE), claim, released))
-        view = view.with_cache(cache)
-        return view.with_claims(claims) if gone else view, pod, tuple(events)
+        return view.with_claims(claims), pod, tuple(events)
 
     return apply
 

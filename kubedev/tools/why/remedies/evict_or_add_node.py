@@ -192,8 +192,8 @@ def add_node(
         listers = replace(listers, storage=listers.storage.with_object(replace(limits, name=new_node.name)))
     state = replace(view.state, cache=cache, listers=listers)
     slices = dict(listers.claims.slices)
-    for one in listers.claims.slices.values() if pod.resource_claims else ():
-        if one.node_name == template_name:
+    for one in listers.claims.slices.values():
+        if pod.resource_claims and one.node_name == template_name:
             name, pool = (
                 f"{one.name}/{new_node.name}",
                 replace(one.pool, name=f"{one.pool.name}/{new_node.name}"),

@@ -40,8 +40,8 @@ def propose_other_resources(
         {name for info in view.nodes for name in info.allocatable.scalar_resources} if insufficient else set()
     )
     for name in sorted(insufficient):
-        for other in sorted(advertised - set(requests)) if name not in advertised else ():
-            if is_misspelling(name, other):
+        for other in sorted(advertised - set(requests)):
+            if name not in advertised and is_misspelling(name, other):
                 description = f"Request {other} instead of {name}, which no node advertises"
                 apply = edit_pod(partial(rename_resource, name=name, new_name=other))
                 yield ProposedChange(
@@ -68,7 +68,9 @@ def propose_other_resources(
                 recreates_pod=True,
             )
         # Several shares or partitions may all come from one GPU, so they can't replace several devices.
-        for other in free_siblings(view, name) if requests[name] == 1 else ():
+        if requests[name] != 1:
+            continue
+        for other in free_siblings(view, name):
             if other not in requests:
                 unit = describe_sibling(other, view)
                 description = f"Request {other} instead of {name}, if {unit} suits the workload"
@@ -129,8 +131,10 @@ def describe_sibling(name: str, view: SchedulerView | None = None) -> str:
     if AMD_PARTITION.fullmatch(name):
         return "a partition of an AMD GPU"
     unit = "MIG partition of a GPU" if f"/{MIG_PREFIX}" in name else "device"
-    free = free_by_node(view, name) if view else {}
-    nodes = [info.node for info in (view.nodes if view else ()) if info.name in free]
+    nodes = []
+    if view:
+        free = free_by_node(view, name)
+        nodes = [info.node for info in view.nodes if info.name in free]
     units = {_unit_on(node.labels, name, unit) for node in nodes} or {_unit_on({}, name, unit)}
     return " or ".join(sorted(units))
 
