@@ -148,7 +148,7 @@ def two_replicas() -> Question:
             "doesn't buy more time either, because the GPU divides its time between processes and knows nothing "
             "about replicas."
         ),
-        after=sharing_explorer(),
+        after=draw_sharing(case, case.decide(), show_memory=False),
     )
 
 

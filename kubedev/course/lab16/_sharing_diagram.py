@@ -14,6 +14,7 @@ GPUS = ("d0", "d1")
 _NEIGHBORS = ("web", "chat", "ocr", "rank", "embed", "speech", "search", "vision")
 _BANDS = {gpu: Box(672, 48 + 186 * row, 380, 176) for row, gpu in enumerate(GPUS)}
 _REPLICA_LEFT, _REPLICA_RIGHT, _POD_LEFT, _POD_RIGHT, _GPU_LEFT = 182, 270, 340, 468, 690
+_BAR_LEFT, _BAR_WIDTH = 802, 234
 
 
 @dataclass(frozen=True)
@@ -53,7 +54,7 @@ class SharingCase:
         return pick_replicas(self.ids, self.free, self.needed).ids if self.status == "Running" else ()
 
 
-def draw_sharing(case: SharingCase, chosen: Sequence[str]) -> Diagram:
+def draw_sharing(case: SharingCase, chosen: Sequence[str], *, show_memory: bool = True) -> Diagram:
     """Draw the node after `trainer` has been given the replicas `chosen`."""
     canvas, seen = Canvas(), sorted(set(map(without_replica, chosen)))
     owners = case.neighbors | dict.fromkeys(sorted(chosen), "trainer")
@@ -83,7 +84,11 @@ def draw_sharing(case: SharingCase, chosen: Sequence[str]) -> Diagram:
         mark: DeviceMark = "taken" if gpu in seen else "other" if pods else "free"
         canvas.gpu(50, _BANDS[gpu].cy, gpu)
         canvas.gpu(_GPU_LEFT + 42, _BANDS[gpu].cy, gpu, mark)
-        _draw_time_and_memory(canvas, _BANDS[gpu], pods)
+        if show_memory:
+            _draw_time(canvas, _BANDS[gpu].y, pods)
+            _draw_memory(canvas, _BANDS[gpu].y, pods)
+        else:
+            _draw_time(canvas, _BANDS[gpu].cy - 45, pods)
     _draw_trainer(canvas, case, card, seen)
 
     graph: nx.DiGraph[str] = nx.DiGraph()
@@ -165,7 +170,7 @@ def _draw_replicas(canvas: Canvas, rows: dict[str, float], owners: dict[str, str
     for each, y in rows.items():
         pod = owners.get(each)
         color = "accent" if pod == "trainer" else "muted" if pod else "free"
-        with canvas.group(tooltip=f"{each}: {pod or 'free'}"):
+        with canvas.unit(), canvas.group(tooltip=f"{each}: {pod or 'free'}"):
             fill, ink = (color, "on-accent") if pod else ("card", color)
             canvas.rect(190, y - height / 2, 72, height, fill=fill, stroke=color, stroke_width=1.8, radius=7)
             canvas.text(226, y, each, size=13, color=ink, bold=True, anchor="middle")
@@ -193,23 +198,28 @@ def _draw_trainer(canvas: Canvas, case: SharingCase, card: Box, seen: Sequence[s
             canvas.paragraph(576, y + 48, 180, note, size=13, color="muted", anchor="middle")
 
 
-def _draw_time_and_memory(canvas: Canvas, band: Box, pods: Sequence[str]) -> None:
-    left, width, shared = band.x + 130, 234, len(pods) > 1
-    canvas.text(left, band.y + 19, f"Time is divided by {len(pods)}" if shared else "Time", bold=True)
+def _draw_time(canvas: Canvas, top: float, pods: Sequence[str]) -> None:
+    heading = f"Time is divided by {len(pods)}" if len(pods) > 1 else "Time"
+    canvas.text(_BAR_LEFT, top + 19, heading, bold=True)
     turns = list(pods) * (2 if len(pods) == 2 else 1) or ["idle"]
     for n, pod in enumerate(turns):
-        color, step = "accent" if pod == "trainer" else "muted", width / len(turns)
+        color, step = "accent" if pod == "trainer" else "muted", _BAR_WIDTH / len(turns)
         filled = pod == "trainer" or (bool(pods) and n % 2 == 0)
         with canvas.group(tooltip=pod):
             fill = color if filled else "card"
-            turn = canvas.rect(left + n * step, band.y + 33, step - 3, 24, fill=fill, stroke=color, radius=6)
+            turn = canvas.rect(
+                _BAR_LEFT + n * step, top + 33, step - 3, 24, fill=fill, stroke=color, radius=6
+            )
             label = pod if len(turns) <= 4 else str(n + 1)
             canvas.text(
                 turn.cx, turn.cy, label, size=13, color="on-accent" if filled else "ink", anchor="middle"
             )
-    heading, ink = ("Memory is not divided", "unhealthy") if shared else ("Memory", "ink")
-    canvas.text(left, band.y + 75, heading, color=ink, bold=True)
-    bar = canvas.rect(left, band.y + 88, width - 3, 24, stroke="edge", radius=4)
+
+
+def _draw_memory(canvas: Canvas, top: float, pods: Sequence[str]) -> None:
+    heading, ink = ("Memory is not divided", "unhealthy") if len(pods) > 1 else ("Memory", "ink")
+    canvas.text(_BAR_LEFT, top + 75, heading, color=ink, bold=True)
+    bar = canvas.rect(_BAR_LEFT, top + 88, _BAR_WIDTH - 3, 24, stroke="edge", radius=4)
     canvas.text(bar.cx, bar.cy, "80 GB", bold=True, anchor="middle")
     with canvas.detail():
         for n, pod in enumerate(pods if len(pods) <= 3 else ["each pod"]):

@@ -47,6 +47,7 @@ from kubedev.views.drawing.markup import strip_markup
 __all__ = ["Talk", "can_be_talk", "plan_talk", "split_chart_title"]
 
 _MAX_INLINE_CODE_LINES = 3  # Python cells up to this length are shown above their output.
+_DEFINITION = re.compile(r"^(?:def|class) ", re.M)
 
 
 @dataclass
@@ -323,8 +324,12 @@ class _Planner:
             yield Slide("listing", headline, [*manifests])
         elif definition and is_checked and shows_code:
             headline = self._tagged_headline(index) or f"{self.section.heading}: `{definition[1]}`"
-            function = re.sub(r"^\w+\.check\(.*\)\s*\Z", "", source, flags=re.M)
-            yield Slide("listing", headline, [listings.source_listing(function, "python")])
+            # Helpers that are written for the student would crowd out the function that the headline names.
+            omits_helpers = self.code != "all" and _DEFINITION.search(source[: definition.start()])
+            function = source[definition.start() :] if omits_helpers else source
+            function = re.sub(r"^\w+\.check\(.*\)\s*\Z", "", function, flags=re.M)
+            listing = listings.source_listing(function, "python")
+            yield Slide("listing", headline, [replace(listing, excerpt=bool(omits_helpers))])
         elif output.strip():
             lines = [line for line in source.splitlines() if line.strip()]
             calls = [data[KUBECTL_MIME] for data in _display_data(cell) if KUBECTL_MIME in data]

@@ -56,6 +56,17 @@ def headlines(*cells, **options):
     return [slide.headline for slide in plan_talk(notebook(*cells), HERE, **options).slides]
 
 
+@pytest.mark.parametrize(("mode", "shows_helper"), [("read", False), ("all", True)])
+def test_a_function_to_write_is_shown_without_its_helpers(mode, shows_helper):
+    cell = code("def helper():\n    return 1\n\n\ndef admit(pod):\n    ...\n\n\nlab.check(admit)")
+    cell.outputs = [nbformat.v4.new_output("display_data", {"text/html": '<div data-kubedev="check">'})]
+    (slide,) = plan_talk(notebook(text("## Write it"), cell), HERE, mode).slides
+    (listing,) = slide.visuals
+    lines = [line.text for line in listing.lines]
+    assert lines[-2:] == ["def admit(pod):", "    ..."]
+    assert ("def helper():" in lines, listing.excerpt) == (shows_helper, not shows_helper)
+
+
 def test_each_step_gets_a_slide_and_the_text_goes_in_the_notes():
     cells = text("## Story\n\nBefore."), tour("One", "Two"), text("After."), text("Ask this.", slide="notes")
     first, second = plan_talk(notebook(*cells), HERE).slides

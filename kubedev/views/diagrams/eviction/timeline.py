@@ -100,7 +100,7 @@ def _draw_zoom(canvas: Canvas, scale: _Scale, capacity: int) -> None:
     canvas.rect(8, _TOP, 32, _BOTTOM - _TOP, stroke="edge", stroke_width=1.2)
     canvas.rect(8, edge, 32, _BOTTOM - edge, fill="accent-flow", stroke="accent", stroke_width=1.2)
     if scale.top < capacity:
-        canvas.text(48, _BOTTOM - 16, "zoomed in", size=13, color="muted")
+        canvas.text(48, _BOTTOM, "zoomed in", size=13, color="muted")  # level with 0, not between two ticks
     for amount in range(0, scale.top + 1, scale.tick):
         canvas.text(_LEFT - 8, scale.y(amount), memory_text(amount), size=13, color="muted", anchor="end")
         canvas.line((_LEFT, scale.y(amount)), (_RIGHT, scale.y(amount)), color="line", width=0.8)
@@ -116,8 +116,9 @@ def _draw_thresholds(canvas: Canvas, scale: _Scale, check: EvictionCheck) -> Non
         label_y = max(y, label_y + 40)
         name = "Hard threshold" if threshold.hard else "Soft threshold"
         wait = "" if threshold.hard else f" for {duration_text(threshold.grace_period)}"
-        canvas.text(_RIGHT + 12, label_y, name, color=color, bold=True)
-        canvas.text(_RIGHT + 12, label_y + 18, memory_text(amount) + wait, size=13, max_width=142)
+        with canvas.unit():  # Otherwise, a slide would stretch the axis between these two lines.
+            canvas.text(_RIGHT + 12, label_y, name, color=color, bold=True)
+            canvas.text(_RIGHT + 12, label_y + 18, memory_text(amount) + wait, size=13, max_width=142)
 
 
 def _spans(
