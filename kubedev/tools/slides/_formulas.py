@@ -114,7 +114,7 @@ def _html(token: re.Match[str]) -> str:
         svg = _formula_svg(token)
     except FormulaError:
         return source
-    style = ' style="display:block;margin:.5em 0;text-align:center"' * (token.lastgroup in _DISPLAYED)
+    style = ' style="display:block;margin:.5em 0;text-align:center"' if token.lastgroup in _DISPLAYED else ""
     return f'<span class="formula"{style}>{svg}<span hidden>{source}</span></span>' if svg else source
 
 

@@ -56,8 +56,11 @@ def inspect_talk(
         html = talk_html(slides, notes=notes, footer=footer, then=("check.js", "inspect.js"))
         page.write_text(html, "utf-8", errors="replace")
         size = f"--window-size={_SHEET_WIDTH},{rows * _SHEET_WIDTH // _SHEET_COLUMNS * 9 // 16 + _TOOLBARS}"
-        url = page.as_uri() + "?editable" * editable
-        document = run_browser(size, "--dump-dom", *[f"--screenshot={image}"] * bool(sheet), url)
+        url = f"{page.as_uri()}?editable" if editable else page.as_uri()
+        flags = [size, "--dump-dom"]
+        if sheet:
+            flags.append(f"--screenshot={image}")
+        document = run_browser(*flags, url)
         report = re.search(r'<output hidden="">(\{.*?\})</output>', document, re.S)
         if not report:
             raise RuntimeError("the browser didn't finish laying out the slides")

@@ -22,6 +22,7 @@ from rich.console import Console
 from rich.markup import escape
 
 from kubedev._errors import KubedevError
+from kubedev.api._words import format_count
 from kubedev.console import Parser, describe_error, escape_control_chars
 from kubedev.lab.slide_capture import WIDGETS_MIME
 from kubedev.tools.course_outline import read_outline
@@ -241,7 +242,7 @@ def _process_deck(sources: Sequence[_Source], args: argparse.Namespace, console:
             documents.append(_read_lab(source.notebook, mine=source.mine))
             if args.list:
                 headings = [
-                    f"{s.number:3}  {s.heading}{' (skipped)' * s.skipped}"
+                    f"{s.number:3}  {s.heading}{' (skipped)' if s.skipped else ''}"
                     for s in split_sections(documents[0])
                     if s.level == 2
                 ]
@@ -319,10 +320,11 @@ def _write_outputs(
             )
         )
         yield from (_warning(file.stem, warning) for warning in warnings)
-    for source, document in labs if args.figures else []:
-        folder = args.out / source.notebook.stem
-        files = save_figures(_selected_sections(document, source.options).cells, folder, args.figures)
-        yield f"{_escaped(folder)}  {len(files)} {args.figures.upper()} file{'s' * (len(files) != 1)}"
+    if args.figures:
+        for source, document in labs:
+            folder = args.out / source.notebook.stem
+            files = save_figures(_selected_sections(document, source.options).cells, folder, args.figures)
+            yield f"{_escaped(folder)}  {format_count(len(files), f'{args.figures.upper()} file')}"
     yield from map(_escaped, unreplaced)
     if args.check:
         yield from _check(slides, args.footer, file.with_suffix(".png"))

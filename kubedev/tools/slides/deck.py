@@ -110,7 +110,9 @@ def page_html(
         else _read_asset("cards.css")
     )
     names = ("common.js", *(("prose.js", "talk.js") if talk else ("cards.js", "deck.js")), *then)
-    layout = compact_script() * talk + "".join(map(_read_asset, names))
+    layout = "".join(map(_read_asset, names))
+    if talk:
+        layout = compact_script() + layout
     return _PAGE.format(
         title=escape(title),
         minutes=minutes,
@@ -312,7 +314,8 @@ def _merge_streams(outputs: list[NotebookNode]) -> Iterator[NotebookNode]:
 
 
 def _block(kind: str, html: str, fragment: bool, cell: str) -> str:
-    return f'<div class="block {kind}" data-cell="{cell}"{" data-fragment" * fragment}>{html}</div>'
+    attribute = " data-fragment" if fragment else ""
+    return f'<div class="block {kind}" data-cell="{cell}"{attribute}>{html}</div>'
 
 
 def _render_with_answer(output: NotebookNode, inputs: _DeckInputs, warn: Warn) -> Iterator[tuple[str, str]]:

@@ -69,7 +69,8 @@ def bare_svg(figure: Figure, size: tuple[float, float] | None = None) -> str:
     width, height = size or (box.group(2, 3) if box else ("100%", "100%"))
     view_box = f' viewBox="{box[1]}"' if box else ""
     attributes = f'xmlns="http://www.w3.org/2000/svg"{view_box} width="{width}" height="{height}"'
-    attributes += ' text-rendering="geometricPrecision" style="background:#fff"' * bool(size)
+    if size:
+        attributes += ' text-rendering="geometricPrecision" style="background:#fff"'
     if 'class="kd"' in opening_tag:  # an interactive diagram gets its styles from CSS classes
         sheet = style_sheet("light").replace(".kd text{", ".kd text:where(:not([fill])){")
         return resolve_colors(f'<svg class="kd" {attributes}><style>{sheet}</style>{content}', "light")

@@ -211,7 +211,9 @@ def _relevant_lines(texts: Sequence[str], key_terms: Sequence[str], max_rows: in
         separators = [
             i for i in range(min(parents, default=index), index) if re.fullmatch(r" *---[- ]*", texts[i])
         ]
-        column_names = [i - 1 for i in separators] + [0] * is_table
+        column_names = [i - 1 for i in separators]
+        if is_table:
+            column_names.append(0)
         keep({index, *parents, *column_names})
     for index in hits:
         children = set(_children(texts, index))

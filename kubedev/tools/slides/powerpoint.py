@@ -50,8 +50,9 @@ def write_pptx(
     """Write the slides to `file`, and return `file`. Raises RuntimeError if the browser can't draw them."""
     pages = inspect_talk(slides, notes=notes, footer=footer, editable=True).slides
     if numbers := [str(number) for number, page in enumerate(pages, 1) if page["showsLatex"]]:
+        noun = "slides" if len(numbers) > 1 else "slide"
         warn(
-            f"in PowerPoint, a formula in a line of text or a table stays LaTeX (slide{'s' * (len(numbers) > 1)} "
+            f"in PowerPoint, a formula in a line of text or a table stays LaTeX ({noun} "
             f"{', '.join(numbers)}). To get a picture, put it on a line of its own as $$...$$"
         )
     drawings = [drawing for page in pages for block in page["blocks"] if (drawing := _drawing(block))]
@@ -133,8 +134,9 @@ def _add_text(slide: Any, block: _Block, box: Sequence[Emu]) -> None:
     frame.margin_left, frame.margin_top = map(emu, block.get("inset", (0, 0)))
     frame.margin_right = frame.margin_bottom = 0
     _write(frame, paragraphs, PP_ALIGN.CENTER if block.get("round") else PP_ALIGN.LEFT)
-    for run in frame.paragraphs[0].runs if block.get("title") else []:
-        run.font.size = Emu(round(run.font.size * _HEADLINE_SCALE))
+    if block.get("title"):
+        for run in frame.paragraphs[0].runs:
+            run.font.size = Emu(round(run.font.size * _HEADLINE_SCALE))
 
 
 def _add_panel(shapes: Any, block: _Block, box: Sequence[Emu]) -> Any:

@@ -107,7 +107,9 @@ def _repeated_tours(notebook: NotebookNode) -> Iterator[str]:
     """Warn about a tour that appears twice, which happens when a section is pasted in from another lab."""
     first_cells: dict[tuple[str, ...], str] = {}
     for index, cell in enumerate(notebook.cells):
-        for data in _display_data(cell) if ".tour(" in cell.source else []:
+        if ".tour(" not in cell.source:
+            continue
+        for data in _display_data(cell):
             titles = tuple(step["title"] for step in data.get(VISUAL_MIME, {}).get("steps", []))
             name = str(cell.get("id", index))
             if titles and (first := first_cells.setdefault(titles, name)) != name:
@@ -201,7 +203,8 @@ class _Planner:
         has_skipped_cell = any("talk:skip" in cell_tags(cell) for cell in section.cells)
         opening = []
         if section.level == 1:
-            opening = [self.text.title_slide()] * (slide_type(section.cells[0]) != "skip")
+            if slide_type(section.cells[0]) != "skip":
+                opening = [self.text.title_slide()]
         elif not (has_slide or has_skipped_cell or (section.optional and section.level == 2)):
             opening = self.text.text_slides(has_other_slides=any(by_cell))
         if section.level == 1 or not opening:
@@ -236,7 +239,9 @@ class _Planner:
         if slide_type(cell) == "notes" and cell.cell_type == "markdown" and take_pictures(cell.source)[1]:
             self.text.warn(cell, "speaker notes can't show a picture. Move it to a cell of its own")
         if slide_type(cell) != "skip":
-            texts = [self.section.heading * (index == 0), cell.source * (cell.cell_type == "markdown")]
+            texts = [self.section.heading] if index == 0 else []
+            if cell.cell_type == "markdown":
+                texts.append(cell.source)
             for text in [*texts, *tag_values(cell, "title"), *map(output_markdown, _display_data(cell))]:
                 warn_about_formulas(text, partial(self.text.warn, cell))
         if slide_type(cell) in ("skip", "notes"):
@@ -289,7 +294,7 @@ class _Planner:
                     headline = figure.title or as_headline(figure.caption)
                 else:
                     headline = self._tagged_headline(index) or figure.title or self._headline(index)
-                step = f"Step {number} of {len(figures)}" * is_tour
+                step = f"Step {number} of {len(figures)}" if is_tour else ""
                 yield Slide("diagram", headline, [figure], notes=[for_speaker(figure.caption)], step=step)
         elif CHART_MIME in data:
             title, chart = split_chart_title(data)
@@ -342,7 +347,7 @@ class _Planner:
             # If the cell ran kubectl, leave out what Python printed, because it would look like kubectl's output.
             exchanges = [([f"$ kubectl {call['arguments']}"], call["output"]) for call in calls]
             shown_exchanges = [
-                (commands * shows_code, text) for commands, text in exchanges or [(prompts, output)]
+                (commands if shows_code else [], text) for commands, text in exchanges or [(prompts, output)]
             ]
             headline = self._headline(index)
             nearby_text = " ".join([*(f"`{phrase}`" for phrase in phrases), self._nearby_text(index)])

@@ -47,9 +47,7 @@ def _slide_html(slide: Slide, footer: str, *, notes: bool) -> str:
     body = f'<div class="visuals">{visuals}</div>' if visuals else ""
     if slide.choices:
         choices = "".join(
-            f'<div class="choice{" correct" * (index == slide.correct)}">'
-            f"<i>{ascii_uppercase[index % 26]}</i><span>{inline_html(label)}</span>"
-            f"{_TICK * (index == slide.correct)}</div>"
+            _choice_html(index, label, is_correct=index == slide.correct)
             for index, label in enumerate(slide.choices)
         )
         body += f'<div class="choices">{choices}</div>'
@@ -64,6 +62,13 @@ def _slide_html(slide: Slide, footer: str, *, notes: bool) -> str:
     later_headlines = json.dumps([with_formulas(headline, inline_html) for headline in slide.later_headlines])
     data = f'data-cell="{escape(slide.cell)}" data-later-headlines="{escape(later_headlines)}"'
     return f'<section class="page talk {slide.kind}-slide" {data}>{html}</section>'
+
+
+def _choice_html(index: int, label: str, *, is_correct: bool) -> str:
+    content = f"<i>{ascii_uppercase[index % 26]}</i><span>{inline_html(label)}</span>"
+    if is_correct:
+        return f'<div class="choice correct">{content}{_TICK}</div>'
+    return f'<div class="choice">{content}</div>'
 
 
 def _visual_html(visual: Visual) -> str:
@@ -102,5 +107,5 @@ def _listing_html(listing: Listing) -> str:
         f'<span class="line {line.role}" style="--indent:{_hanging_indent(line, listing)}ch">{text or " "}</span>'
         for line, text in zip(listing.lines, texts, strict=False)
     )
-    note = "<small>excerpt</small>" * listing.excerpt
+    note = "<small>excerpt</small>" if listing.excerpt else ""
     return f'<div class="listing {listing.language}"><pre>{lines}</pre>{note}</div>'

@@ -328,8 +328,9 @@ function layOutStack(stack) {
   for (const section of [...stack.children]) {
     const notes = [...section.children].filter((node) => node.matches(".notes"));
     pagesSinceNote.push(...layOut(section));
-    for (const page of notes.length ? pagesSinceNote : []) page.append(...notes.map((note) => note.cloneNode(true)));
-    if (notes.length) pagesSinceNote = [];
+    if (!notes.length) continue;
+    for (const page of pagesSinceNote) page.append(...notes.map((note) => note.cloneNode(true)));
+    pagesSinceNote = [];
   }
 }
 

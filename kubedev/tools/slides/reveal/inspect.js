@@ -37,10 +37,12 @@ function paragraphOf(node) {
   let level = 0;
   for (let item = node; list && (item = item.parentElement.closest("li")); ) level++;
   // A browser ignores the spaces at the start of a line.
-  let isLineStart = !style.whiteSpace.startsWith("pre");
-  for (const run of isLineStart ? runs : []) {
-    if (isLineStart && run.text !== "\n") run.text = run.text.trimStart();
-    if (run.text) isLineStart = run.text === "\n";
+  if (!style.whiteSpace.startsWith("pre")) {
+    let isLineStart = true;
+    for (const run of runs) {
+      if (isLineStart && run.text !== "\n") run.text = run.text.trimStart();
+      if (run.text) isLineStart = run.text === "\n";
+    }
   }
   return {
     runs,

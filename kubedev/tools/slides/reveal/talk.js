@@ -103,6 +103,7 @@ const tourDrawings = new Map();
 function fitBody(page, steps) {
   const body = page.querySelector(".body");
   const figures = [...body.querySelectorAll(".figure")];
+  if (!figures.length) return arrange(body);
   // The steps of a build-up are squeezed together, so that their components keep their places.
   function squeezeTogether(omitted) {
     const key = `${planned.indexOf(steps[0])} ${omitted}`;
@@ -115,7 +116,7 @@ function fitBody(page, steps) {
     return arrange(body);
   };
   let best;
-  for (const way of figures.length ? WAYS_TO_SQUEEZE.filter(isUsable) : []) {
+  for (const way of WAYS_TO_SQUEEZE.filter(isUsable)) {
     // A build-up gives up holding still only if its text would be too small.
     if (best?.score >= GOOD_SIZE - way.cost || (best?.together && best.score > 0 && !way.together)) break;
     const drawings = figures.map((figure) => (way.together ? squeezeTogether(way.omitted) : compact([figure.firstElementChild], way.omitted)));
@@ -219,7 +220,8 @@ function protectFlags(node) {
 /** Let a line of code or output wrap only if it has to. A command wraps at a space or a comma, and not inside a word. */
 function limitWrapping(line) {
   line.classList.toggle("whole", line.textContent.length <= MAX_COLUMNS);
-  for (const node of line.matches(".command:not(.whole)") ? [...line.childNodes] : []) {
+  if (!line.matches(".command:not(.whole)")) return;
+  for (const node of [...line.childNodes]) {
     if (node.nodeType !== Node.TEXT_NODE) continue;
     const pieces = node.data.split(/([^\s,]{1,70},?)/);
     node.replaceWith(...pieces.flatMap((piece, index) => (index % 2 ? [createElement("span", "flag", piece), createElement("wbr", "")] : [piece])));
