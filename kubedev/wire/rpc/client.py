@@ -62,13 +62,15 @@ class PluginClient:
         self._closed = False
         self._lock = threading.Lock()
         self._dials: set[Any] = set()
-        self._methods = {
+        self._methods: dict[str, grpc.UnaryUnaryMultiCallable[Any, bytes]] = {
             name: self._channel.unary_unary(method.path, method.encode_request, None)
             for name, method in METHODS.items()
             if name != "ListAndWatch"
         }
         stream = METHODS["ListAndWatch"]
-        self._stream = self._channel.unary_stream(stream.path, stream.encode_request, None)
+        self._stream: grpc.UnaryStreamMultiCallable[Any, bytes] = self._channel.unary_stream(
+            stream.path, stream.encode_request, None
+        )
 
     def ask(self, call: Call, on_answer: OnAnswer) -> None:
         """Send a call without waiting. `on_answer` gets the response or an RpcError, usually on a gRPC thread."""
@@ -139,7 +141,7 @@ class PluginClient:
         except grpc.RpcError as error:
             return str(rpc_error(error, self.socket))
         except DecodeError as error:
-            stream.cancel()  # type: ignore[no-untyped-call]
+            stream.cancel()
             return str(_malformed_message_error(error))
         return "EOF"
 

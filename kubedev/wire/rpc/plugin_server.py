@@ -143,7 +143,9 @@ class Registration:
         timeout: float = 15,
     ) -> None:
         self._channel = grpc.insecure_channel(grpc_target(kubelet_socket), options=CHANNEL_OPTIONS)
-        method = self._channel.unary_unary(REGISTER.path, REGISTER.encode_request, None)
+        method: grpc.UnaryUnaryMultiCallable[Any, bytes] = self._channel.unary_unary(
+            REGISTER.path, REGISTER.encode_request, None
+        )
         self._future = method.future(request, timeout=timeout)
         self._future.add_done_callback(lambda done: on_done(_error_of(done, kubelet_socket)))
 

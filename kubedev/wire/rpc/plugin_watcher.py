@@ -268,7 +268,9 @@ def _get_info(channel: grpc.Channel, path: str, timeout: float) -> PluginInfo | 
 
 def _call(channel: grpc.Channel, path: str, method: str, request: bytes, timeout: float) -> bytes | RpcError:
     try:
-        call = channel.unary_unary(f"/pluginregistration.Registration/{method}", None, None)
+        call: grpc.UnaryUnaryMultiCallable[bytes, bytes] = channel.unary_unary(
+            f"/pluginregistration.Registration/{method}", None, None
+        )
         return call(request, timeout=timeout) or b""
     except grpc.RpcError as error:
         return rpc_error(error, path)

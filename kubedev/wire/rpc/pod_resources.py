@@ -112,7 +112,9 @@ def _ask(
     channel: grpc.Channel, path: str, timeout: float, request: PodResourcesRequest
 ) -> PodResourcesAnswer:
     method = method_of(request)
-    call = channel.unary_unary(method.path, method.encode_request, None)
+    call: grpc.UnaryUnaryMultiCallable[PodResourcesRequest, bytes] = channel.unary_unary(
+        method.path, method.encode_request, None
+    )
     try:
         return method.decode_response(call(request, timeout=timeout))  # type: ignore[no-any-return]
     except grpc.RpcError as error:

@@ -91,7 +91,7 @@ def replace_invalid_utf8(text: str) -> str:
     return re.sub("[\ud800-\udfff]", "\ufffd", text)
 
 
-class _Services(grpc.GenericRpcHandler):  # type: ignore[type-arg]
+class _Services(grpc.GenericRpcHandler):
     """Looks up the handler for an RPC. Unknown RPCs, such as those of a v1alpha plugin, get Go's error message."""
 
     def __init__(self, handlers: Mapping[str, Handler]) -> None:
