@@ -6,6 +6,7 @@ from html import escape
 __all__ = ["block_html", "inline_html", "split_spans", "strip_markup"]
 
 _INLINE = re.compile(r"`([^`]+)`|\*\*([^*]+)\*\*")
+_FENCE = re.compile(r"```\w*\n(.*?)\n?```", re.DOTALL)
 
 
 def split_spans(text: str, bold: bool = False) -> list[tuple[str, bool, bool]]:
@@ -20,7 +21,10 @@ def split_spans(text: str, bold: bool = False) -> list[tuple[str, bool, bool]]:
 
 def strip_markup(text: str) -> str:
     """Return the text without its markup."""
-    return "".join(piece for piece, _, _ in split_spans(text))
+    plain = ""
+    for index, part in enumerate(_FENCE.split(text)):
+        plain += part if index % 2 else "".join(piece for piece, _, _ in split_spans(part))
+    return plain
 
 
 def inline_html(text: str) -> str:
@@ -35,7 +39,7 @@ def inline_html(text: str) -> str:
 def block_html(text: str) -> str:
     """Convert paragraphs and fenced code blocks to HTML."""
     html = ""
-    for index, part in enumerate(re.split(r"```\w*\n(.*?)\n?```", text, flags=re.DOTALL)):
+    for index, part in enumerate(_FENCE.split(text)):
         if index % 2:
             html += f'<pre tabindex="0">{escape(part)}</pre>'
         else:
