@@ -94,3 +94,15 @@ def test_no_heading_is_hidden_in_a_collapsed_section(lab):
     for cell in read(lab).cells:
         for hidden in re.findall(r"<details>.*?(?:</details>|\Z)", cell.source, re.S):
             assert not re.search(r"^#+ ", re.sub(r"```.*?```", "", hidden, flags=re.S), re.M), cell.id
+
+
+@for_each(WITH_LESSON)
+def test_the_cells_of_a_repair_exercise_name_its_cluster(lab):
+    name = None
+    for cell in code_cells(read(lab).cells):
+        if started := re.match(r"(broken|tonight) = lab.explore", cell.source):
+            name = started[1]
+        elif f"lab.check({name})" in cell.source:
+            name = None
+        elif name:
+            assert f"context {name}" in cell.source.splitlines()[0], cell.id
