@@ -8,7 +8,6 @@ from kubedev.api.objects import Pod
 from kubedev.lab import Cluster
 
 PLUGIN = "nvidia-device-plugin"
-START_OVER = "To start over, rerun the cell that creates `broken`."
 
 
 def gpu_cluster(*nodes: Any, name: str = "cluster") -> Cluster:

@@ -3,7 +3,6 @@
 import json
 from collections.abc import Collection
 
-from kubedev.course._gpu_apps import START_OVER
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Goal
 
@@ -40,5 +39,6 @@ def hardware_is_unchanged(failed: Collection[tuple[str, int]]) -> Goal:
     return Goal(
         "The hardware is unchanged.",
         lambda cluster: all(cluster.state.gpu_nodes[node].gpus[index].failed for node, index in failed),
-        f"Marking a GPU as healthy wouldn't repair it on a real node. {START_OVER}",
+        "Marking a GPU as healthy wouldn't repair it on a real node.",
+        final=True,
     )

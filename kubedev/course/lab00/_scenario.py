@@ -1,9 +1,10 @@
 """Lab 00's cluster to repair: one node has no plugin, and a pod holds a failed GPU on the other."""
 
-from kubedev.course._gpu_apps import offers_gpus
+from kubedev.course._gpu_apps import offers_gpus, pods_of
 from kubedev.course._gpu_exercises import deploy, hardware_is_unchanged, runs_on_working_gpus
+from kubedev.course._repairs import PLUGIN_DAEMON_SET, holds_failed_gpu, is_ready
 from kubedev.lab import Cluster, Scenario
-from kubedev.lab.teaching.scenario import hints_until
+from kubedev.lab.teaching.scenario import hints_until, hints_while
 
 
 def _start() -> Cluster:
@@ -46,21 +47,44 @@ def stuck_workloads() -> Scenario:
             runs_on_working_gpus("trainer", 1),
             hardware_is_unchanged([("gpu-node-1", 0)]),
         ],
+        needs=[
+            "Deployment inference",
+            "Deployment trainer",
+            PLUGIN_DAEMON_SET,
+            "Node gpu-node-1",
+            "Node gpu-node-2",
+        ],
         hints=[
-            "Take one pod at a time. A pod that hasn't started explains itself in its events "
-            "(`%kubectl describe pod NAME`), and one that crashes does so in its log (`%kubectl logs NAME`).",
+            *hints_while(
+                lambda cluster: not all(map(is_ready, pods_of(cluster))),
+                "Take one pod at a time. A pod that hasn't started explains itself in its events "
+                "(`%kubectl describe pod NAME`), and one that crashes does so in its log (`%kubectl logs NAME`).",
+            ),
             *hints_until(
                 lambda cluster: offers_gpus(cluster, "gpu-node-2"),
                 "How many GPUs does each node report, and does each node run the plugin?\n\n"
                 "```\n%kubectl describe node gpu-node-2\n%kubectl -n kube-system get pods -o wide\n"
                 "%kubectl -n kube-system get daemonsets\n```",
-                "The DaemonSet's node selector names a label that `gpu-node-2` doesn't have. Add it with "
-                "`%kubectl label node NAME KEY=VALUE`.",
+                *hints_while(
+                    lambda cluster: cluster.node("gpu-node-2").labels.get("nvidia.com/gpu.present") != "true",
+                    "The DaemonSet's node selector names a label that `gpu-node-2` doesn't have. Add it with "
+                    "`%kubectl label node NAME KEY=VALUE`.",
+                ),
             ),
-            *hints_until(
-                runs_on_working_gpus("trainer", 1).test,
+            *hints_while(
+                lambda cluster: holds_failed_gpu(cluster, "trainer"),
                 "`trainer`'s container restarts on the same failed GPU, because the GPU belongs to the pod. Run "
                 "`%kubectl delete pod NAME`, and the Deployment creates a new pod.",
+            ),
+            *hints_while(
+                lambda cluster: holds_failed_gpu(cluster, "inference"),
+                "`inference` has the failed GPU, because the plugin forgot about the failure when it restarted. "
+                "Only `gpu-node-2` has two working GPUs. Cordon the other node while you replace the pod.",
+            ),
+            *hints_while(
+                lambda cluster: any(pod.node_name == "gpu-node-2" for pod in pods_of(cluster, "trainer")),
+                "Only `gpu-node-2` has two working GPUs for `inference`, and `trainer` is using one of them. Delete "
+                "`trainer`'s pod, so that the scheduler places it again.",
             ),
         ],
         solution=solution,

@@ -13,6 +13,7 @@ from kubedev.api.requests import pod_requests
 from kubedev.course.lab01.pods import container, cpu_pod
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
+from kubedev.lab.teaching.scenario import hints_while
 from kubedev.views.diagrams.pod_lifetime import draw_pod_lifetime
 
 __all__ = ["effective_request", "effective_request_exercise", "full_node"]
@@ -192,6 +193,11 @@ def _loader_may_use_12_cpus(cluster: Cluster) -> bool:
     return any(not 0 < _cpus(loader.limits) < 12 and not loader.restartable for loader in loaders)
 
 
+def _loader_leaves_no_room(cluster: Cluster) -> bool:
+    loaders = _containers_named(cluster.pod("inference").init_containers, "load-model")
+    return any(_cpus(loader.requests) + 6 > 16 for loader in loaders)
+
+
 def full_node() -> Scenario:
     """Have the student free the CPUs that an init container reserves, without slowing that container down."""
 
@@ -234,7 +240,7 @@ def full_node() -> Scenario:
                 ),
             ),
             Goal(
-                "`server` still requests 2 CPUs, and `batch-job` still requests 6.",
+                "`server` still requests at least 2 CPUs, and `batch-job` at least 6.",
                 _keeps_requests,
                 "These containers really need their CPUs. Which container has already exited?",
             ),
@@ -244,12 +250,19 @@ def full_node() -> Scenario:
                 "Which number caps a container's CPU usage, the request or the limit?",
             ),
         ],
-        hints=[
-            "Why does the scheduler think that the node is full? Compare what is reserved with what is running.",
-            "Run `%kubectl describe node`. How many of the 16 CPUs does `inference` reserve, and for which container?",
+        needs=["Pod batch-job", "Node gpu-node-1"],
+        replaceable=["Pod inference"],
+        hints=hints_while(
+            _loader_leaves_no_room,
+            *hints_while(
+                lambda cluster: cluster.pod("inference").node_name,
+                "Why does the scheduler think that the node is full? Compare what is reserved with what is running.",
+                "Run `%kubectl describe node`. How many of the 16 CPUs does `inference` reserve, and for which "
+                "container?",
+            ),
             "The scheduler only counts requests. For CPUs, the limit can be higher than the request.",
             "Give `load-model` a small request. If you leave the request out, the API server copies the limit.",
-        ],
+        ),
         solution=solution,
         mistakes=[
             apply(_manifest("{limits: {cpu: 12}}")),

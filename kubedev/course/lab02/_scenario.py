@@ -2,11 +2,13 @@
 
 import json
 
-from kubedev.course._gpu_apps import offers_gpus
+from kubedev.cluster.state import SOCKET_DIR
+from kubedev.course._gpu_apps import PLUGIN, offers_gpus
 from kubedev.course._gpu_exercises import deploy, runs_on_working_gpus
+from kubedev.course._repairs import PLUGIN_DAEMON_SET, pod_template
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Goal, Scenario
-from kubedev.lab.teaching.scenario import hints_until
+from kubedev.lab.teaching.scenario import hints_until, hints_while
 
 
 def _mount(cluster: Cluster, directory: str) -> None:
@@ -25,6 +27,16 @@ def _start() -> Cluster:
     deploy(cluster, "trainer", gpus=2, resource="nvidia.com/GPU")
     cluster.advance(20)
     return cluster
+
+
+def _mounts_the_wrong_directory(cluster: Cluster) -> bool:
+    volumes = pod_template(cluster, PLUGIN).manifest["spec"]["volumes"]
+    return all(volume["hostPath"]["path"].rstrip("/") != SOCKET_DIR for volume in volumes)
+
+
+def _misspells_the_resource(cluster: Cluster) -> bool:
+    limits = pod_template(cluster, "trainer").containers[0].limits
+    return any("/" in name and name != GPU for name in limits)
 
 
 def copied_manifests() -> Scenario:
@@ -58,6 +70,7 @@ def copied_manifests() -> Scenario:
             ),
             runs_on_working_gpus("trainer", 2),
         ],
+        needs=["Deployment trainer", PLUGIN_DAEMON_SET, "Node gpu-node-1"],
         hints=[
             *hints_until(
                 offers_gpus,
@@ -66,12 +79,18 @@ def copied_manifests() -> Scenario:
                 "Read the plugin's log, and then look at what its pod mounts.\n\n"
                 "```\n%kubectl -n kube-system logs ds/nvidia-device-plugin --tail 3\n"
                 "%kubectl -n kube-system describe ds nvidia-device-plugin\n```",
-                "The volume's `hostPath` isn't the kubelet's directory, so the plugin can't find `kubelet.sock`. "
-                "Correct it with `%kubectl -n kube-system edit ds nvidia-device-plugin`.",
+                *hints_while(
+                    _mounts_the_wrong_directory,
+                    "The volume's `hostPath` isn't the kubelet's directory, so the plugin can't find `kubelet.sock`. "
+                    "Correct it with `%kubectl -n kube-system edit ds nvidia-device-plugin`.",
+                ),
             ),
-            "If the node offers its GPUs and the pod still waits, what do the pod's events say is missing?",
-            "Compare the resource name in the pod's events with the one in the plugin's log, letter by letter. "
-            "Then run `%kubectl edit deployment trainer`.",
+            *hints_while(
+                _misspells_the_resource,
+                "If the node offers its GPUs and the pod still waits, what do the pod's events say is missing?",
+                "Compare the resource name in the pod's events with the one in the plugin's log, letter by letter. "
+                "Then run `%kubectl edit deployment trainer`.",
+            ),
         ],
         solution=solution,
         mistakes=[

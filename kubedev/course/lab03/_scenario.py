@@ -2,8 +2,11 @@
 
 import json
 
+from kubedev.course._gpu_apps import PLUGIN, offers_gpus
 from kubedev.course._gpu_exercises import deploy, hardware_is_unchanged, runs_on_working_gpus
+from kubedev.course._repairs import PLUGIN_DAEMON_SET, holds_failed_gpu, pod_template
 from kubedev.lab import Cluster, Scenario
+from kubedev.lab.teaching.scenario import hints_until, hints_while
 
 FAILED_GPUS = (("gpu-node-2", 0), ("gpu-node-2", 1))
 
@@ -24,6 +27,27 @@ def _start() -> Cluster:
     return cluster
 
 
+def _has_invalid_setting(cluster: Cluster) -> bool:
+    return ("DEVICE_LIST_STRATEGY", "env") in pod_template(cluster, PLUGIN).containers[0].envs
+
+
+def _explain(cluster: Cluster) -> str:
+    causes = (
+        "On `gpu-node-1`, an update with an invalid setting made the plugin crash, so its stream ended. Its GPUs "
+        "were fine. On `gpu-node-2`, the plugin was fine, and its log showed an Xid error from the driver for each "
+        "GPU. That node needs someone to look at its hardware."
+    )
+    if "gpu-node-2" in cluster.state.store.nodes and offers_gpus(cluster, "gpu-node-2"):
+        return (
+            f"{causes}\n\nYour fix also restarted the plugin on `gpu-node-2`. It has forgotten the errors and "
+            "offers the failed GPUs again, so that node has to be cordoned until they are repaired."
+        )
+    return (
+        f"{causes}\n\nWaiting would also have told the two apart, because only `gpu-node-1` would have lost its "
+        "capacity after five minutes."
+    )
+
+
 def same_symptom() -> Scenario:
     """Have the student tell a failed plugin from failed hardware, and repair the one that can be repaired."""
 
@@ -39,15 +63,27 @@ def same_symptom() -> Scenario:
     return Scenario(
         start=_start,
         goals=[runs_on_working_gpus("inference", 2), hardware_is_unchanged(FAILED_GPUS)],
+        needs=["Deployment inference", PLUGIN_DAEMON_SET, "Node gpu-node-1"],
         hints=[
-            "Allocatable drops when a plugin reports unhealthy devices, and also when its stream ends. "
-            "Where could you see which of these happened on each node?",
-            "Find each node's plugin, and read the end of both logs. An Xid is an error code from NVIDIA's driver.\n\n"
-            "```\n%kubectl -n kube-system get pods -o wide\n%kubectl -n kube-system logs NAME --tail 4\n```",
-            "The GPUs of `gpu-node-2` have really failed. On `gpu-node-1`, the plugin exits because of a setting. "
-            "Where does `%kubectl -n kube-system describe ds nvidia-device-plugin` show that setting?",
-            "The DaemonSet's latest update added an invalid `DEVICE_LIST_STRATEGY`. Remove it with `edit`, or run "
-            "`%kubectl -n kube-system rollout undo ds nvidia-device-plugin`.",
+            *hints_until(
+                offers_gpus,
+                "Allocatable drops when a plugin reports unhealthy devices, and also when its stream ends. "
+                "Where could you see which of these happened on each node?",
+                "Find each node's plugin, and read the end of both logs. An Xid is an error code from NVIDIA's driver."
+                "\n\n```\n%kubectl -n kube-system get pods -o wide\n%kubectl -n kube-system logs NAME --tail 4\n```",
+                *hints_while(
+                    _has_invalid_setting,
+                    "The GPUs of `gpu-node-2` have really failed. On `gpu-node-1`, the plugin exits because of a "
+                    "setting. Where does `%kubectl -n kube-system describe ds nvidia-device-plugin` show that setting?",
+                    "An update to the DaemonSet added an invalid `DEVICE_LIST_STRATEGY`. Remove it with `edit`, or "
+                    "take that update back with `%kubectl -n kube-system rollout undo ds nvidia-device-plugin`.",
+                ),
+            ),
+            *hints_while(
+                lambda cluster: holds_failed_gpu(cluster, "inference"),
+                "`inference` has the failed GPUs of `gpu-node-2`, because the plugin there forgot about the errors "
+                "when it restarted. Run `%kubectl cordon gpu-node-2`, and then delete the pod.",
+            ),
         ],
         solution=solution,
         mistakes=[
@@ -55,10 +91,5 @@ def same_symptom() -> Scenario:
             lambda broken: broken.kubectl("-n kube-system delete pods --all"),
             lambda broken: broken.restart_kubelet("gpu-node-1"),
         ],
-        after_pass=lambda _: (
-            "On `gpu-node-1`, an update with an invalid setting made the plugin crash, so its stream ended. Its GPUs "
-            "were fine. On `gpu-node-2`, the plugin was fine, and its log showed an Xid error from the driver for each "
-            "GPU. That node needs someone to look at its hardware.\n\nWaiting would also have told the two apart, "
-            "because only `gpu-node-1` would have lost its capacity after five minutes."
-        ),
+        after_pass=_explain,
     )

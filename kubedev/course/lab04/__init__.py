@@ -9,6 +9,7 @@ from kubedev.api.manifests import load
 from kubedev.cluster.events import PodCreated
 from kubedev.cluster.state import ClusterState
 from kubedev.core.plugin import make_devices
+from kubedev.course._repairs import keeps_running
 from kubedev.course.lab04.allocate_tour import ENV_VAR, allocate_tour_steps
 from kubedev.course.lab04.allocation_case import AllocationCase
 from kubedev.course.lab04.exercise import allocation_exercise
@@ -26,6 +27,7 @@ from kubedev.lab import (
     Stepper,
     Toggle,
 )
+from kubedev.lab.teaching.scenario import hints_while
 from kubedev.views.diagrams.allocation_story import AllocationStory
 from kubedev.views.diagrams.node_devices import NodeDevices
 from kubedev.views.drawing import Canvas, Diagram, spread
@@ -313,6 +315,21 @@ def _hardware_is_unchanged(cluster: Cluster) -> bool:
     return [(node.capacity, node.allocatable) for node in nodes] == [(4, 3), (4, 4)]
 
 
+def _named_node(cluster: Cluster) -> str:
+    """Return the `nodeName` in the manifest of `trainer`, or "" if it has none."""
+    return str(cluster.pod("trainer").manifest["spec"].get("nodeName") or "")
+
+
+def _explain_rejection(cluster: Cluster) -> str:
+    cause = (
+        "`nodeName` skipped the scheduler, so nothing counted GPUs until the kubelet did. `inference` held two of "
+        "that node's four GPUs and a third was unhealthy, which left only one for `trainer`."
+    )
+    if _named_node(cluster):
+        return f"{cause} Your manifest still skips the scheduler, so it will fail again when its new node is full."
+    return f"{cause} Now the scheduler counts first, so it picks the node that has two."
+
+
 @lesson.add_scenario("rejected-pod")
 def rejected_pod() -> Scenario:
     """Have the student fix a pod that bypassed the scheduler and was rejected by the kubelet."""
@@ -347,30 +364,32 @@ def rejected_pod() -> Scenario:
         broken.set_health("d3", healthy=True, node=NODE)
         recreate(broken)
 
-    start_over = "To start over, rerun the cell that creates `broken`."
     return Scenario(
         start=_start_broken_cluster,
         goals=[
             Goal(
                 "`trainer` is running with two GPUs.", lambda cluster: _runs_with_two_gpus(cluster, "trainer")
             ),
-            Goal(
-                "`inference` is still running with two GPUs.",
-                lambda cluster: _runs_with_two_gpus(cluster, "inference"),
-                f"The cluster has enough GPUs for both pods. {start_over}",
-            ),
+            keeps_running("`inference` is still running with two GPUs.", ["inference"]),
             Goal(
                 "The hardware is the same: no extra GPUs, and the failed GPU is still unhealthy.",
                 _hardware_is_unchanged,
-                f"You can't repair or add GPUs. {start_over}",
+                "The nodes' GPUs have changed, and this exercise doesn't let you repair, add or remove any.",
+                final=True,
             ),
         ],
-        hints=[
-            "Which component rejected the pod, and which one should have kept it away from that node?",
-            "Run `%kubectl describe pod trainer`. How many GPUs were available on its node?",
-            "The events don't mention the scheduler at all. What in the manifest picked the node instead?",
+        needs=["Pod inference", "Node gpu-node-1", "Node gpu-node-2"],
+        replaceable=["Pod trainer"],
+        hints=hints_while(
+            lambda cluster: _named_node(cluster) == NODE,
+            *hints_while(
+                lambda cluster: cluster.pod("trainer").phase == "Failed",
+                "Which component rejected the pod, and which one should have kept it away from that node?",
+                "Run `%kubectl describe pod trainer`. How many GPUs were available on its node?",
+                "The events don't mention the scheduler at all. What in the manifest picked the node instead?",
+            ),
             "`nodeName` assigns a pod to a node without asking the scheduler. Remove that line.",
-        ],
+        ),
         solution=solution,
         mistakes=[
             recreate,
@@ -378,8 +397,5 @@ def rejected_pod() -> Scenario:
             take_the_other_pods_gpus,
             pretend_the_gpu_works,
         ],
-        after_pass=lambda _: (
-            "`nodeName` skipped the scheduler, so nothing counted GPUs until the kubelet did. `inference` held two of "
-            "that node's four GPUs and a third was unhealthy, which left only one for `trainer`."
-        ),
+        after_pass=_explain_rejection,
     )

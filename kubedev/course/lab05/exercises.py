@@ -10,13 +10,14 @@ from random import Random
 from typing import Any
 
 from kubedev.api.messages import Device
+from kubedev.api.names import CPU
+from kubedev.course._repairs import keeps_running
 from kubedev.course.lab05.machines import exclusive_pod_manifest, gpu_names, kubelet_yaml, read_placement
 from kubedev.course.pod_manifest import GPU
 from kubedev.kubelet.topology.bitmask import iterate_bit_masks, nodes_of
 from kubedev.kubelet.topology.hints import device_hints, hints_as_tuple
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
-from kubedev.lab.teaching.scenario import hints_until
-from kubedev.views.diagrams.numa.alignment import is_aligned
+from kubedev.lab.teaching.scenario import hints_until, hints_while
 from kubedev.views.diagrams.numa.hardware import draw_node_cards
 from kubedev.views.diagrams.numa.machine import Component, Hardware, mask_label
 from kubedev.views.drawing import Canvas, Diagram
@@ -185,10 +186,21 @@ def _reports_actual_numa_nodes(cluster: Cluster) -> bool:
     return {name: device.numa_nodes for name, device in devices.items()} == _ACTUAL_NUMA_NODES
 
 
+def _policies_are_on(cluster: Cluster) -> bool:
+    config = cluster.state.kubelets["gpu-node-1"].config
+    return config.topology_manager_policy != "none" and config.cpu_manager_policy == "static"
+
+
+def _numa_nodes_of_trainer(cluster: Cluster) -> tuple[set[int], set[int]]:
+    """Return the NUMA nodes of `trainer`'s exclusive CPUs, and those that its GPUs are really attached to."""
+    parts = read_placement(cluster, "trainer").pod_components
+    cpus = {node for part in parts if part.resource == CPU for node in part.nodes}
+    return cpus, {node for gpu in cluster.devices_of("trainer") for node in _ACTUAL_NUMA_NODES[gpu]}
+
+
 def _is_running_aligned(cluster: Cluster) -> bool:
-    return (
-        cluster.pod("trainer").phase == "Running" and is_aligned(read_placement(cluster, "trainer")) is True
-    )
+    cpus, gpus = _numa_nodes_of_trainer(cluster)
+    return cluster.pod("trainer").phase == "Running" and len(cpus) == 1 and cpus == gpus
 
 
 def still_slow() -> Scenario:
@@ -199,7 +211,7 @@ def still_slow() -> Scenario:
         broken.start_plugin("nvidia.com/gpu", devices=4, numa=2)
 
         # Hints are only used when a pod is admitted, so trainer has to be created again.
-        broken.kubectl("delete pod trainer")
+        broken.kubectl("delete pod trainer --ignore-not-found")
         manifest = """
         apiVersion: v1
         kind: Pod
@@ -228,27 +240,42 @@ def still_slow() -> Scenario:
     return Scenario(
         start=_start_broken_cluster,
         goals=[
-            Goal("The kubelet can align any pod on this server.", _reports_actual_numa_nodes),
+            Goal(
+                "The kubelet has what it needs to align new pods on this server.",
+                lambda cluster: _policies_are_on(cluster) and _reports_actual_numa_nodes(cluster),
+            ),
             Goal(
                 "`trainer` is running with its exclusive CPUs and its GPU on the same NUMA node.",
                 _is_running_aligned,
             ),
-            Goal(
-                "`inference` is still running on d0 and d1.",
-                lambda cluster: cluster.devices_of("inference") == ("d0", "d1"),
-                "Leave `inference` alone. To start over, rerun the cell that creates `broken`.",
-            ),
+            keeps_running("`inference` is still running on d0 and d1.", ["inference"]),
         ],
+        needs=["Pod inference", "Node gpu-node-1"],
+        replaceable=["Pod trainer"],
         hints=[
             *hints_until(
+                _policies_are_on,
+                "The kubelet can only align CPUs with the `static` CPU policy and a topology policy other than `none`.",
+            ),
+            *hints_until(
                 _reports_actual_numa_nodes,
-                "The policy is on, so what else does the Topology Manager need before it can align a GPU?",
+                "Besides a policy, what does the Topology Manager need before it can align a GPU?",
                 "`print(broken.checkpoint())` shows the file in which the kubelet records each pod's devices. Look at "
                 "`DeviceIDs`, which groups them by NUMA node. The kubelet writes -1 when it doesn't know the node.",
-                "The plugin reports no topology. Replace it with one that does.\n\n"
+                "The plugin doesn't report where the GPUs really are. Replace it with one that does.\n\n"
                 '```\nbroken.start_plugin("nvidia.com/gpu", devices=4, numa=2)\n```',
             ),
-            "The kubelet only asks for hints during admission, so delete `trainer` and create it again.",
+            *hints_until(
+                _is_running_aligned,
+                *hints_while(
+                    lambda cluster: all(_numa_nodes_of_trainer(cluster)),
+                    "The kubelet only asks for hints during admission, so delete `trainer` and create it again.",
+                ),
+                *hints_while(
+                    lambda cluster: not all(_numa_nodes_of_trainer(cluster)),
+                    "`trainer` needs both a GPU and exclusive CPUs. Delete it, and apply its original manifest.",
+                ),
+            ),
         ],
         solution=solution,
         mistakes=[
@@ -257,4 +284,9 @@ def still_slow() -> Scenario:
             lambda broken: broken.start_plugin(GPU, devices=4, numa=2),
             lambda broken: broken.start_plugin(GPU, devices=4, numa=1),
         ],
+        after_pass=lambda _: (
+            "The plugin didn't say which NUMA node each GPU is on, so the Device Manager gave no hints, and the policy "
+            "had nothing to align the CPUs with. Now the plugin reports that. `trainer` also had to be created again, "
+            "because the kubelet only uses hints when it admits a pod."
+        ),
     )

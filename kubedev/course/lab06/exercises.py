@@ -11,6 +11,7 @@ from random import Random
 from typing import Any
 
 from kubedev.api.names import CPU
+from kubedev.api.requests import pod_requests
 from kubedev.cluster.machine import POLICIES, Machine
 from kubedev.course.lab05.exercises import describe_hints
 from kubedev.course.lab05.machines import build_machine, exclusive_pod_manifest, kubelet_yaml
@@ -22,6 +23,7 @@ from kubedev.kubelet.topology.hints import generate_topology_hints, hints_as_tup
 from kubedev.kubelet.topology.merge import NUMAInfo, filter_providers_hints, merge_at_once
 from kubedev.kubelet.topology.topology import TopologyManager, decide
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
+from kubedev.lab.teaching.scenario import hints_while
 from kubedev.views.diagrams.numa.machine import mask_label
 
 __all__ = ["admits", "admits_exercise", "idle_node", "merge_hints", "merge_hints_exercise"]
@@ -268,6 +270,31 @@ def _node_is_unchanged(cluster: Cluster) -> bool:
     return policies == ("restricted", "static") and numa_nodes == [(0,), (0,), (1,), (1,)]
 
 
+def _is_rejected_with_three_gpus(cluster: Cluster) -> bool:
+    pod = cluster.pod("trainer")
+    return pod.reason == "TopologyAffinityError" and pod_requests(pod)[GPU].value() == 3
+
+
+def _explain_admission(cluster: Cluster) -> str:
+    cause = "Three GPUs need both NUMA nodes, but four exclusive CPUs prefer only one, so no merged hint was preferred."
+    pod, (kubelet,) = cluster.pod("trainer"), cluster.state.kubelets.values()
+    cpus = sum(len(kubelet.cpus.assigned(pod.uid, container.name) or ()) for container in pod.containers)
+    if not cpus:
+        return (
+            f"{cause} Now the pod gets no exclusive CPUs, so there are no CPU hints to disagree with the GPUs. The "
+            "price is that it shares its CPUs with other pods, and nothing keeps it near its GPUs."
+        )
+    if len(pod.containers) > 1:
+        return (
+            f"{cause} The kubelet aligns each of your containers by itself, and each one has a preferred hint. The "
+            "price is that nothing aligns one container's CPUs with another's GPUs."
+        )
+    return (
+        f"{cause} {cpus} CPUs need both NUMA nodes too, so now the hints agree. The price is that `trainer` keeps "
+        f"{cpus - 4} more CPUs to itself than it needs."
+    )
+
+
 def idle_node() -> Scenario:
     """Have the student change a request so that `restricted` admits it."""
 
@@ -312,20 +339,25 @@ def idle_node() -> Scenario:
             Goal(
                 "The kubelet's policies and the GPUs' topology are unchanged.",
                 _node_is_unchanged,
-                "Change only the pod. To start over, rerun the cell that creates `broken`.",
+                "You changed the node, and this exercise only lets you change the pod.",
+                final=True,
             ),
         ],
-        hints=[
+        needs=["Node gpu-node-1"],
+        replaceable=["Pod trainer"],
+        hints=hints_while(
+            _is_rejected_with_three_gpus,
             "Write down which masks the GPUs prefer, and which masks the CPUs prefer. What does `restricted` need?",
             "The only preferred mask for the GPUs is {0, 1}. How many CPUs are too many for one NUMA node?",
             "Each NUMA node has eight CPUs. The kubelet counts all eight, even a reserved one, when it works out "
             "how many NUMA nodes a request needs.",
             "There is a second way. Which containers get no CPU hints at all?",
-        ],
+        ),
         solution=solution,
         mistakes=[
             relax_the_policy,
             lambda broken: recreate(broken, 8, 3),
             lambda broken: recreate(broken, 4, 2),
         ],
+        after_pass=_explain_admission,
     )

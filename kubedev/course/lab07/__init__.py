@@ -12,6 +12,7 @@ from kubedev.course.lab07.pods import ContainerSpec, allocate_pod, spec_yaml, tr
 from kubedev.course.lab07.records import WARMUP_POD, cleanup_steps, draw_pod_resources, start_trainer
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Choice, Cluster, Goal, Lesson, Options, Question, Scenario, Slider, Step, Stepper
+from kubedev.lab.teaching.scenario import hints_while
 from kubedev.views.diagrams.node_devices import NodeDevices
 from kubedev.views.drawing import Diagram
 
@@ -209,6 +210,12 @@ def _has_four_gpus(cluster: Cluster) -> bool:
     return [NodeDevices.of(cluster.state, node, GPU).capacity for node in cluster.state.store.nodes] == [4]
 
 
+def _sidecar_starts_before_warmup(cluster: Cluster) -> bool:
+    containers = cluster.pod("trainer").init_containers
+    earlier = containers[: [container.name for container in containers].index("warmup")]
+    return any(container.restartable for container in earlier)
+
+
 @lesson.add_scenario("does-not-fit")
 def does_not_fit() -> Scenario:
     """Have the student reorder a pod's init containers so that it fits on the node."""
@@ -264,14 +271,18 @@ def does_not_fit() -> Scenario:
             Goal(
                 "The cluster still has one node with four GPUs.",
                 _has_four_gpus,
-                "You can't add GPUs. To start over, rerun the cell that creates `broken`.",
+                "The cluster's GPUs have changed, and this exercise only lets you change the pod.",
+                final=True,
             ),
         ],
-        hints=[
+        needs=["Node gpu-node-1"],
+        replaceable=["Pod trainer"],
+        hints=hints_while(
+            _sidecar_starts_before_warmup,
             "How many GPUs does the scheduler reserve for this pod? Count the GPUs in use while each container runs.",
             "Which containers are running while `warmup` runs, and how many GPUs do they need together?",
             "A sidecar keeps its GPU from the moment it starts. Could it start later?",
-        ],
+        ),
         solution=solution,
         mistakes=[
             lambda broken: recreate(broken, convert, embedder, warmup, main),
@@ -279,4 +290,8 @@ def does_not_fit() -> Scenario:
             lambda broken: recreate(broken, embedder._replace(kind="init"), convert, warmup, main),
             lambda broken: broken.start_plugin(GPU, devices=5),
         ],
+        after_pass=lambda _: (
+            "`embedder` started first and kept its GPU, so the pod needed five GPUs while `warmup` ran. Now `warmup` "
+            "has exited before `embedder` starts, so `embedder` and `main` reuse its four."
+        ),
     )

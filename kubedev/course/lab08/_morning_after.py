@@ -3,11 +3,12 @@
 from kubedev.api.objects import Pod
 from kubedev.cluster.events import KubeletStopped
 from kubedev.cluster.step import step
-from kubedev.course._gpu_apps import offers_gpus
+from kubedev.course._gpu_apps import offers_gpus, pods_of
+from kubedev.course._repairs import PLUGIN_DAEMON_SET
 from kubedev.course.lab08.clusters import NODE, inference_manifest
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Cluster, Goal, Scenario
-from kubedev.lab.teaching.scenario import hints_until
+from kubedev.lab.teaching.scenario import hints_until, hints_while
 
 _LABEL = "nvidia.com/gpu.present"
 
@@ -47,6 +48,21 @@ def _plugin_is_a_pod(cluster: Cluster) -> bool:
     return any("k8s-device-plugin" in container.image for pod in pods for container in pod.containers)
 
 
+def _relies_on_a_manual_plugin(cluster: Cluster) -> bool:
+    """Return whether a plugin that was started from Python is running, or has given devices to a running pod."""
+    state = cluster.state
+    running = [pod for pod in pods_of(cluster) if pod.phase == "Running"]
+    devices = [device for pod in running for device in cluster.devices_of(pod.name)]
+    return any(plugin.alive and plugin.settings is None for plugin in state.plugins.values()) or not all(
+        state.gpu_nodes[NODE].find(device) for device in devices
+    )
+
+
+def _download_names_a_gpu(cluster: Cluster) -> bool:
+    containers = [container for pod in pods_of(cluster) for container in pod.init_containers]
+    return any(container.name == "download" and GPU in container.limits for container in containers)
+
+
 def _pods_survive_a_restart(cluster: Cluster) -> bool:
     """Restart the kubelet on a copy of the state, so that the student's cluster doesn't change."""
     records = step(cluster.state, KubeletStopped(NODE, False)).kubelets[NODE].pods
@@ -60,7 +76,7 @@ def morning_after() -> Scenario:
         # The node lost the label that the plugin's DaemonSet selects.
         broken.kubectl("label node gpu-node-1 nvidia.com/gpu.present=true")
         # A Failed pod never runs again, and applying the same manifest doesn't replace it.
-        broken.kubectl("delete pod trainer inference")
+        broken.kubectl("delete pod trainer inference --ignore-not-found")
         # download doesn't need a GPU. Without one, it can't fail admission after it has exited.
         manifest = """
 apiVersion: v1
@@ -117,23 +133,45 @@ spec:
                 _inference_runs,
             ),
             Goal("Both pods would survive a kubelet restart.", _pods_survive_a_restart),
-            Goal("Everything that they depend on runs in the cluster, not by hand.", _plugin_is_a_pod),
+            Goal(
+                "Everything that they depend on runs in the cluster, not by hand.",
+                lambda cluster: _plugin_is_a_pod(cluster) and not _relies_on_a_manual_plugin(cluster),
+            ),
         ],
+        needs=[PLUGIN_DAEMON_SET, f"Node {NODE}"],
+        replaceable=["Pod trainer", "Pod inference"],
         hints=[
+            *hints_while(
+                _relies_on_a_manual_plugin,
+                "Nothing restarts a plugin that you started by hand. Get the cluster to start a new pod with the "
+                "plugin, and then replace any pod that got its GPUs from yours.",
+            ),
             *hints_until(
                 offers_gpus,
                 "Would a new pod get a GPU on this node? Look at `%kubectl describe node gpu-node-1`.",
-                "Which program reports the GPUs, and is it running? Try `%kubectl get pods,daemonsets -n kube-system`.",
-                "The DaemonSet only runs on nodes that match its node selector, and this node has lost that label.\n\n"
-                f"```\n%kubectl label node {NODE} {_LABEL}=true\n```",
             ),
             *hints_until(
-                lambda cluster: _running(cluster, "trainer") and _running(cluster, "inference"),
-                "A `Failed` pod never runs again, and `kubectl apply` leaves it alone. Delete both pods, and then "
-                "apply their manifests.",
+                _plugin_is_a_pod,
+                "Which pod should report the GPUs, and is it running? Try "
+                "`%kubectl get pods,daemonsets -n kube-system`.",
+                *hints_until(
+                    lambda cluster: cluster.node(NODE).labels[_LABEL] == "true",
+                    "The DaemonSet only runs on nodes that match its node selector, and this node has lost that label."
+                    f"\n\n```\n%kubectl label node {NODE} {_LABEL}=true\n```",
+                ),
             ),
-            "Which container requests a GPU but won't be running when the kubelet restarts? `download` only copies "
-            "files, so you can remove its `resources`.",
+            *hints_while(
+                lambda cluster: any(
+                    pod.phase == "Failed" and not pod.owner_references for pod in pods_of(cluster)
+                ),
+                "A `Failed` pod never runs again, and `kubectl apply` leaves it alone. Delete it, and then apply its "
+                "manifest.",
+            ),
+            *hints_while(
+                _download_names_a_gpu,
+                "Which container has a GPU limit but won't be running when the kubelet restarts? `download` only "
+                "copies files, so you can remove its `resources`.",
+            ),
         ],
         solution=solution,
         mistakes=[

@@ -6,6 +6,7 @@ from typing import Any
 
 from kubedev.api.requests import Resource, compute_pod_resource_request
 from kubedev.core.fits import fits as scheduler_fits
+from kubedev.course._repairs import keeps_running
 from kubedev.course.lab09.clusters import (
     BUSY_PODS,
     TRAINER,
@@ -18,7 +19,7 @@ from kubedev.course.lab09.clusters import (
 )
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
-from kubedev.lab.teaching.scenario import hints_until
+from kubedev.lab.teaching.scenario import hints_while
 from kubedev.views.diagrams.fits import draw_fits
 from kubedev.views.drawing import Diagram
 
@@ -184,16 +185,31 @@ def _runs_with(cluster: Cluster, name: str, amounts: Mapping[str, int | str]) ->
     return pod is not None and pod.phase == "Running" and compute_pod_resource_request(pod) == original
 
 
-def _count_missing_pods(cluster: Cluster, env: Mapping[str, str]) -> int:
-    """Count how many of the original pods with the labels `env` are no longer running with their original requests."""
+def _count_missing_dev_pods(cluster: Cluster) -> int:
+    """Count how many of the `env=dev` pods are no longer running with their original requests."""
     return sum(
-        not _runs_with(cluster, name, amounts) for name, _, amounts, labels in EXISTING_PODS if labels == env
+        not _runs_with(cluster, name, amounts)
+        for name, _, amounts, env in EXISTING_PODS
+        if env == DEVELOPMENT
     )
+
+
+def _load_test_is_in_the_way(cluster: Cluster) -> bool:
+    pods = cluster.state.store.pods_on("gpu-node-3")
+    return any(pod.name == "load-test" and pod.deletion_timestamp is None for pod in pods)
+
+
+def _find_wasted_deletion(cluster: Cluster) -> str:
+    if _count_missing_dev_pods(cluster) and _load_test_is_in_the_way(cluster):
+        return (
+            "`notebook` is gone, which doesn't make enough room, and you may only delete one `env=dev` pod."
+        )
+    return ""
 
 
 def _has_same_hardware(cluster: Cluster) -> bool:
     nodes = cluster.state.store.nodes.values()
-    return len(nodes) == 3 and all(node.capacity[GPU].value() <= 4 for node in nodes)
+    return len(nodes) == 3 and all(node.capacity[GPU].value() == 4 for node in nodes)
 
 
 def stuck_trainer() -> Scenario:
@@ -209,43 +225,50 @@ def stuck_trainer() -> Scenario:
 
         # Now the scheduler checks that node's resources and reports "Insufficient cpu". The pods there already request
         # 15 of its 16 CPUs, and trainer needs 4.
-        broken.kubectl("delete pod load-test")
+        broken.kubectl("delete pod load-test --ignore-not-found")
 
     def run(*commands: str) -> Callable[[Cluster], object]:
         return lambda broken: [broken.kubectl(command) for command in commands]
 
-    start_over = "To start over, rerun the cell that creates `broken`."
+    production = [name for name, _, _, env in EXISTING_PODS if env == PRODUCTION]
     return Scenario(
         start=_start_broken_cluster,
         goals=[
-            Goal(
-                "Every `env=prod` pod is still running.",
-                lambda cluster: _count_missing_pods(cluster, PRODUCTION) == 0,
-                start_over,
-            ),
+            keeps_running("Every `env=prod` pod is still running.", production),
             Goal(
                 "At most one `env=dev` pod is gone.",
-                lambda cluster: _count_missing_pods(cluster, DEVELOPMENT) <= 1,
-                start_over,
+                lambda cluster: _count_missing_dev_pods(cluster) <= 1,
+                "Both `notebook` and `load-test` are gone, and you may only delete one of them.",
+                final=True,
             ),
-            Goal("The cluster still has three nodes with four GPUs each.", _has_same_hardware, start_over),
+            Goal(
+                "The cluster still has three nodes with four GPUs each.",
+                _has_same_hardware,
+                "The cluster's nodes or GPUs have changed, and this exercise doesn't allow that.",
+                final=True,
+            ),
             Goal(
                 "`trainer` is running with 4 CPUs, 16 GiB of memory and 2 GPUs.",
                 lambda cluster: _runs_with(cluster, "trainer", TRAINER),
             ),
         ],
-        hints=[
+        needs=[f"Pod {name}" for name in ("trainer", *production)],
+        dead_end=_find_wasted_deletion,
+        hints=hints_while(
+            lambda cluster: not cluster.pod("trainer").node_name,
             "Why did the scheduler rule out each node? Start with `%kubectl events --for pod/trainer`.",
-            *hints_until(
-                lambda cluster: not cluster.node("gpu-node-3").unschedulable,
+            *hints_while(
+                lambda cluster: cluster.node("gpu-node-3").unschedulable,
                 "Which node has two GPUs that no pod has requested? `%kubectl describe nodes` shows each node's totals "
                 "under **Allocated resources**.",
-                "That node is cordoned. Open it with `%kubectl uncordon NODE`, and read the pod's events again. "
-                "What was the first message hiding?",
+                "That node is cordoned. Open it with `%kubectl uncordon NODE`, and read the pod's events again.",
             ),
-            "gpu-node-3 is short of CPU. Which `env=dev` pod requests enough CPU to make a difference? Remove it with "
-            "`%kubectl delete pod NAME`.",
-        ],
+            *hints_while(
+                _load_test_is_in_the_way,
+                "gpu-node-3 is short of CPU. Which `env=dev` pod requests enough CPU to make a difference? Remove it "
+                "with `%kubectl delete pod NAME`.",
+            ),
+        ),
         solution=solution,
         mistakes=[
             run("uncordon gpu-node-3"),
@@ -254,4 +277,9 @@ def stuck_trainer() -> Scenario:
             run("uncordon gpu-node-3", "delete pod notebook load-test"),
             run("delete pod chat-api"),
         ],
+        after_pass=lambda _: (
+            "gpu-node-3 was the only node with two free GPUs, but it was cordoned, and its pods had requested 15 of "
+            "its 16 CPUs. The scheduler stops at the first filter that rejects a node, so its message only showed the "
+            "cordon. `trainer` fits there now that `load-test` has given up its 10 CPUs."
+        ),
     )

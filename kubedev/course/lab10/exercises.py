@@ -6,7 +6,9 @@ To "pack" a resource is to prefer the nodes on which it is already most heavily 
 from collections.abc import Callable, Mapping
 from random import Random
 
+from kubedev.course._repairs import keeps_running
 from kubedev.course.gpu_jobs import (
+    Layout,
     PodSketch,
     is_running,
     make_node,
@@ -17,7 +19,7 @@ from kubedev.course.gpu_jobs import (
 from kubedev.course.lab10.profiles import gpu_score, load_profile, scheduler_config
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
-from kubedev.lab.teaching.scenario import hints_until
+from kubedev.lab.teaching.scenario import hints_until, hints_while
 from kubedev.views.drawing import Canvas, DeviceMark, Diagram, spread
 
 __all__ = ["gpu_score_exercise", "packing_the_wrong_thing"]
@@ -107,6 +109,12 @@ def gpu_score_exercise() -> Exercise:
                 "The value is right. Convert it with `int()`.",
             ),
             Mistake(
+                lambda request, requested, allocatable: (
+                    request and (requested + request) // allocatable * 100
+                ),
+                "Dividing first rounds the fraction down to 0 or 1. Multiply by 100 before you divide.",
+            ),
+            Mistake(
                 lambda request, requested, allocatable: request and requested * 100 // allocatable,
                 "The score describes the node with the new pod on it. Where does `request` come in?",
             ),
@@ -139,12 +147,31 @@ def _start_broken_cluster() -> Cluster:
     return cluster
 
 
-def _packs_gpus(cluster: Cluster) -> bool:
-    """Return whether the cluster's scheduler would now put `notebook` on the same node as `inference`, with no tie."""
-    scores = run_scheduling_cycle(
-        NOTEBOOK, make_nodes(EXISTING_LAYOUT), cluster.state.scheduler.framework
-    ).scores
+def _prefers_the_second_node(cluster: Cluster, layout: Layout = EXISTING_LAYOUT) -> bool:
+    """Return whether the cluster's scheduler would now put `notebook` on the layout's second node, with no tie."""
+    scores = run_scheduling_cycle(NOTEBOOK, make_nodes(layout), cluster.state.scheduler.framework).scores
     return scores is not None and scores.best() == ("gpu-node-2",)
+
+
+def _notebook_is_in_the_way(cluster: Cluster) -> bool:
+    return cluster.pod("notebook").node_name == "gpu-node-1" and not cluster.pod("trainer").node_name
+
+
+def _explain_packing(cluster: Cluster) -> str:
+    cause = (
+        "The configuration packed CPU and memory, so `notebook` went next to `data-prep` and took one of the eight "
+        "GPUs that `trainer` needed."
+    )
+    differ_only_in_gpus = [[PodSketch("data-prep", 0)], [PodSketch("inference", 4)]]
+    if _prefers_the_second_node(cluster, differ_only_in_gpus):
+        return (
+            f"{cause} Yours prefers the node with more GPUs in use, which keeps the other node's GPUs together. "
+            "`notebook` also had to go, because the scheduler never moves a running pod."
+        )
+    return (
+        f"{cause} Yours doesn't pack GPUs either, so it only works by luck, because of how much CPU and memory these "
+        "pods request. Other pods would still be spread over both nodes, unless you use `MostAllocated` for GPUs."
+    )
 
 
 def packing_the_wrong_thing() -> Scenario:
@@ -152,7 +179,7 @@ def packing_the_wrong_thing() -> Scenario:
 
     def solution(broken: Cluster) -> None:
         # The scheduler never moves a running pod.
-        broken.kubectl("delete pod notebook")
+        broken.kubectl("delete pod notebook --ignore-not-found")
 
         # The old configuration scored CPU and memory, so it put notebook on the same node as data-prep.
         manifest = """
@@ -179,31 +206,33 @@ def packing_the_wrong_thing() -> Scenario:
     return Scenario(
         start=_start_broken_cluster,
         goals=[
-            Goal(
-                "`data-prep` and `inference` are still running.",
-                lambda cluster: all(is_running(cluster, pod) for pods in EXISTING_LAYOUT for pod in pods),
-                "To start over, rerun the cell that creates `broken`.",
-            ),
+            keeps_running("`data-prep` and `inference` are still running.", ["data-prep", "inference"]),
             Goal(
                 "Next time, the scheduler would put `notebook` on the same node as `inference`.",
-                _packs_gpus,
+                _prefers_the_second_node,
             ),
             Goal(
                 "`trainer` is running with 8 GPUs.",
                 lambda cluster: is_running(cluster, TRAINER),
             ),
         ],
+        needs=["Pod data-prep", "Pod inference", "Pod trainer", "Node gpu-node-1", "Node gpu-node-2"],
         hints=[
-            "Which pod keeps `trainer` off the node with the most free GPUs? `%kubectl describe nodes` shows the "
-            "requests on each node.",
+            *hints_while(
+                _notebook_is_in_the_way,
+                "Which pod keeps `trainer` off the node with the most free GPUs? `%kubectl describe nodes` shows the "
+                "requests on each node.",
+            ),
             *hints_until(
-                _packs_gpus,
+                _prefers_the_second_node,
                 "Which resources does the configuration score? Going by those resources, which node was fuller?",
                 "If you list `nvidia.com/gpu` next to `cpu` and `memory` with the same weight, they outvote it.",
-                "Score only `nvidia.com/gpu`, or give it a much higher weight.",
+                "Use `MostAllocated`, and score only `nvidia.com/gpu` or give it a much higher weight.",
             ),
-            "The scheduler never moves a running pod. Once the configuration is right, run `%kubectl delete pod "
-            "notebook`.",
+            *hints_while(
+                _notebook_is_in_the_way,
+                "The scheduler never moves a running pod, so run `%kubectl delete pod notebook`.",
+            ),
         ],
         solution=solution,
         mistakes=[
@@ -211,4 +240,5 @@ def packing_the_wrong_thing() -> Scenario:
             attempt(("cpu", "memory", GPU), "notebook"),
             attempt((GPU,), "inference"),
         ],
+        after_pass=_explain_packing,
     )

@@ -9,9 +9,11 @@ from random import Random
 from typing import Any
 
 from kubedev.core.node_info import NodeInfo
+from kubedev.course._repairs import keeps_running, past_states
 from kubedev.course.gpu_jobs import PodSketch, is_running, make_node, run_scheduling_cycle, start_cluster
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
+from kubedev.lab.teaching.scenario import hints_until, hints_while
 from kubedev.scheduler.cache.snapshot import priority_of
 from kubedev.scheduler.preemption.preemption import Preemption
 from kubedev.views.diagrams.scheduling.placement import PRIORITY_LEGEND, draw_node_row, draw_pod
@@ -183,6 +185,28 @@ def _resubmit(priority_class: str) -> Callable[[Cluster], object]:
     return lambda broken: broken.kubectl("apply --force -f -", HOTFIX.manifest(priority_class=priority_class))
 
 
+def _may_preempt(cluster: Cluster) -> bool:
+    return cluster.pod(HOTFIX.name).preemption_policy != "Never"
+
+
+def _outranks_fine_tune(cluster: Cluster) -> bool:
+    return priority_of(cluster.pod(HOTFIX.name)) > FINE_TUNE.priority
+
+
+def _fine_tune_was_preempted(cluster: Cluster) -> bool:
+    """Look in the cluster's history, because events expire after an hour."""
+    pods = (state.store.pods.get(f"default/{FINE_TUNE.name}") for state in past_states(cluster))
+    return any(each.reason == "PreemptionByScheduler" for pod in pods if pod for each in pod.conditions)
+
+
+def _find_deleted_victim(cluster: Cluster) -> str:
+    if is_running(cluster, FINE_TUNE) or _fine_tune_was_preempted(cluster):
+        return ""
+    return (
+        "`fine-tune` is gone, but the scheduler didn't preempt it, and deleting a pod yourself doesn't count."
+    )
+
+
 def priority_without_preemption() -> Scenario:
     """Have the student find out why a pod with a high priority preempts nothing."""
 
@@ -205,15 +229,10 @@ def priority_without_preemption() -> Scenario:
         """
         broken.kubectl("apply --force -f -", stdin=manifest)
 
-    start_over = "To start over, rerun the cell that creates `broken`."
     return Scenario(
         start=_start_broken_cluster,
         goals=[
-            Goal(
-                "`chat-api` and `search-api` are still running.",
-                lambda cluster: all(is_running(cluster, pod) for pod in SERVICES),
-                start_over,
-            ),
+            keeps_running("`chat-api` and `search-api` are still running.", [pod.name for pod in SERVICES]),
             Goal(
                 "`hotfix` has a lower priority than the production pods.",
                 lambda cluster: priority_of(cluster.pod(HOTFIX.name)) < SERVICES[0].priority,
@@ -221,18 +240,31 @@ def priority_without_preemption() -> Scenario:
             ),
             Goal("`hotfix` is running with 4 GPUs.", lambda cluster: is_running(cluster, HOTFIX)),
             Goal(
-                "The scheduler made room by preempting a pod.",
-                lambda cluster: "Preempted" in cluster.kubectl("events"),
+                "The scheduler freed four GPUs by preemption, and would do so again for `hotfix`'s current class.",
+                lambda cluster: (
+                    _may_preempt(cluster)
+                    and _outranks_fine_tune(cluster)
+                    and _fine_tune_was_preempted(cluster)
+                ),
             ),
         ],
+        needs=["Pod chat-api", "Pod search-api", "Node gpu-node-1", "Node gpu-node-2"],
+        replaceable=["Pod hotfix"],
+        dead_end=_find_deleted_victim,
         hints=[
-            "Where does the scheduler record why it couldn't place a pod?",
-            "Run `%kubectl events --for pod/hotfix`, and read the part that starts with `preemption:`.",
-            "`%kubectl get priorityclasses` shows which classes may preempt. To see what `hotfix` has to outrank, run:"
-            "\n\n```\n%kubectl get pods -o custom-columns=NAME:.metadata.name,PRIORITY:.spec.priority,"
-            "NODE:.spec.nodeName\n```",
-            "Preempting `sweep` only frees 2 GPUs, so `hotfix` has to outrank `fine-tune`. Give it a class that may "
-            f"preempt, with a value between 500 and 1000. Deleting a pod yourself doesn't count. {start_over}",
+            *hints_while(
+                lambda cluster: not cluster.pod(HOTFIX.name).node_name,
+                "Where does the scheduler record why it couldn't place a pod?",
+                "Run `%kubectl events --for pod/hotfix`, and read the part that starts with `preemption:`.",
+            ),
+            *hints_until(
+                lambda cluster: _may_preempt(cluster) and _outranks_fine_tune(cluster),
+                "`%kubectl get priorityclasses` shows which classes may preempt. To see the pods' priorities, run:"
+                "\n\n```\n%kubectl get pods -o custom-columns=NAME:.metadata.name,PRIORITY:.spec.priority,"
+                "NODE:.spec.nodeName\n```",
+                "Only the GPUs of `fine-tune` are enough for `hotfix`, so `hotfix` needs a class that may preempt, "
+                "with a value between 500 and 1000.",
+            ),
         ],
         solution=solution,
         mistakes=[
@@ -240,4 +272,9 @@ def priority_without_preemption() -> Scenario:
             _resubmit("production"),
             lambda broken: broken.delete(FINE_TUNE.name),
         ],
+        after_pass=lambda _: (
+            "The class `high-priority` has `preemptionPolicy: Never`, so it only moved `hotfix` to the front of the "
+            "queue. Your class may preempt, and it outranks `fine-tune`. The price is that `fine-tune` lost the work "
+            "that it hadn't saved, and no controller brings it back."
+        ),
     )

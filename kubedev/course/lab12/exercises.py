@@ -8,6 +8,7 @@ from typing import Any
 
 from kubedev.api.names import MEMORY
 from kubedev.api.objects import Pod
+from kubedev.course._repairs import keeps_running
 from kubedev.course.lab12.night import (
     NEIGHBORS,
     NODE,
@@ -23,6 +24,7 @@ from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.kubelet.pressure.critical import is_critical_pod
 from kubedev.kubelet.pressure.ranking import AMOUNT, OVER_REQUEST, PRIORITY
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
+from kubedev.lab.teaching.scenario import hints_while
 from kubedev.views.diagrams.eviction.ranking import draw_pod_memory
 from kubedev.views.diagrams.eviction.record import GIB
 
@@ -165,8 +167,8 @@ def _limit_allows_peak(cluster: Cluster) -> bool:
     return not limit or limit.value() >= PEAK_USAGE * GIB
 
 
-def _survives_the_night(cluster: Cluster) -> bool:
-    """Replay the overnight memory spike on a new copy of the node, and return whether `trainer` survives it."""
+def _replay_the_night(cluster: Cluster) -> list[str]:
+    """Replay the overnight memory spike on a new copy of the node, and return the pods that don't survive it."""
     trainer = _get_running_pod(cluster, "trainer")
     with start_node(NEIGHBORS) as copy:
         spec = {**trainer.manifest["spec"], "nodeName": NODE}
@@ -177,7 +179,21 @@ def _survives_the_night(cluster: Cluster) -> bool:
             spec.pop("priorityClassName", None)
         copy.apply(json.dumps({**trainer.manifest, "spec": spec}))
         run_night(copy)
-        return copy.pod("trainer").phase == "Running"
+        return [name for name in PODS if copy.pod(name).phase != "Running"]
+
+
+def _survives_the_night(cluster: Cluster) -> bool:
+    # The replay only simulates evictions, and not the kernel killing a container at its limit.
+    return _limit_allows_peak(cluster) and "trainer" not in _replay_the_night(cluster)
+
+
+def _explain_survival(cluster: Cluster) -> str:
+    evicted = " and ".join(f"`{name}`" for name in _replay_the_night(cluster))
+    return (
+        "`trainer` was further over its request than any other pod of its priority, so the kubelet evicted it first. "
+        "Now it's no longer first in line, but that doesn't give the node any more memory. The price is that the "
+        f"kubelet evicts {evicted} instead."
+    )
 
 
 def _recreate(request: int, limit: int = 0) -> Callable[[Cluster], object]:
@@ -213,15 +229,10 @@ def next_night() -> Scenario:
     return Scenario(
         start=lambda: start_node(PODS, name="tonight"),
         goals=[
-            Goal(
-                "The other four pods are still running.",
-                lambda cluster: all(_get_running_pod(cluster, name) for name in NEIGHBORS),
-                "To start over, rerun the cell that creates `tonight`.",
-            ),
+            keeps_running("The other four pods are still running.", NEIGHBORS),
             Goal(
                 "`trainer` is running with a GPU.",
                 _has_gpu,
-                "If it's Pending, its request may not fit. `describe node` shows how much is already requested.",
             ),
             Goal(
                 f"`trainer` is allowed to use {PEAK_USAGE} GiB.",
@@ -233,16 +244,23 @@ def next_night() -> Scenario:
                 _survives_the_night,
             ),
         ],
+        needs=[*(f"Pod {name}" for name in NEIGHBORS), f"Node {NODE}"],
+        replaceable=["Pod trainer"],
         hints=[
-            "One eviction is enough to end the shortage. What would put another pod ahead of `trainer`?",
-            "The ranking never looks at limits. Which of the values that it does look at can you change?",
-            f"At its peak, `trainer` uses {PEAK_USAGE} GiB. How large must its request be to cover that?",
+            *hints_while(
+                lambda cluster: not cluster.pod("trainer").node_name,
+                "`trainer` is Pending, so its request may not fit. `%kubectl describe node` shows how much is already "
+                "requested.",
+            ),
+            *hints_while(
+                lambda cluster: "trainer" in _replay_the_night(cluster),
+                "One eviction is enough to end the shortage. What would put another pod ahead of `trainer`?",
+                "The ranking never looks at limits. Which of the values that it does look at can you change?",
+                f"At its peak, `trainer` uses {PEAK_USAGE} GiB. How large must its request be to cover that?",
+            ),
         ],
         solution=solution,
-        after_pass=lambda _cluster: (
-            "Protecting `trainer` doesn't give the node any more memory. The kubelet evicts the next pod in line "
-            "instead, which is `notebook`."
-        ),
+        after_pass=_explain_survival,
         mistakes=[
             _recreate(16, limit=32),
             _recreate(16, limit=16),

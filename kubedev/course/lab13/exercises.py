@@ -21,8 +21,7 @@ from kubedev.course.lab13.nodes import (
 from kubedev.course.pod_manifest import GPU
 from kubedev.kubelet.cpu.cpu_manager import guaranteed_cpus
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
-from kubedev.lab.teaching.scenario import hints_until
-from kubedev.views.diagrams.cpusets import partly_owned_cores
+from kubedev.lab.teaching.scenario import hints_while
 
 __all__ = ["exclusive_cpus", "exclusive_cpus_exercise", "unpinned_server"]
 
@@ -166,16 +165,24 @@ def _server_manifest(cpu: int | str, metrics: Mapping[str, Mapping[str, int | st
     return pod_with_containers("model-server", main=limits_only(cpu, "8Gi", gpus=1), **others)
 
 
+def _containers(cluster: Cluster) -> dict[str, Container]:
+    return {container.name: container for container in cluster.pod("model-server").containers}
+
+
 def _runs_with_gpu_and_metrics(cluster: Cluster) -> bool:
-    pod = cluster.pod("model-server")
-    containers = {container.name: container for container in pod.containers}
-    return pod.phase == "Running" and "metrics" in containers and bool(containers["main"].limits.get(GPU))
+    containers = _containers(cluster)
+    is_running = cluster.pod("model-server").phase == "Running"
+    return is_running and "metrics" in containers and bool(containers["main"].limits.get(GPU))
 
 
 def _has_whole_cores(cluster: Cluster) -> bool:
-    split = partly_owned_cores(cluster.state.kubelets[NODE], cluster.pod("model-server").uid)
+    cpus = cluster.state.kubelets[NODE].config.cpus_of_machine.details
     exclusive = exclusive_cpus_of(cluster, "model-server")
-    return bool(exclusive) and not any(exclusive & set(core) for core in split)
+    return bool(exclusive) and cpus.cpus_in("core", *cpus.keep_only(exclusive).ids("core")) == exclusive
+
+
+def _prevents_guaranteed(container: Container) -> bool:
+    return get_pod_qos(Pod("alone", containers=(container,))).qos_class != "Guaranteed"
 
 
 def unpinned_server() -> Scenario:
@@ -217,7 +224,6 @@ def unpinned_server() -> Scenario:
             Goal(
                 "`model-server` is running with its GPU and both containers.",
                 _runs_with_gpu_and_metrics,
-                "Keep the containers' names, `main` and `metrics`.",
             ),
             Goal(
                 "`main` has at least 3 exclusive CPUs.",
@@ -229,19 +235,42 @@ def unpinned_server() -> Scenario:
             ),
             Goal(
                 "`metrics` stays in the shared pool.",
-                lambda cluster: not exclusive_cpus_of(cluster, "model-server", "metrics"),
-                "A container of a Guaranteed pod can still request a fraction of a CPU.",
+                lambda cluster: (
+                    "metrics" in _containers(cluster)
+                    and not exclusive_cpus_of(cluster, "model-server", "metrics")
+                ),
             ),
         ],
+        needs=[f"Node {NODE}"],
+        replaceable=["Pod model-server"],
         hints=[
-            "There are two conditions for exclusive CPUs. Which of them does the pod meet?",
-            *hints_until(
-                lambda cluster: get_pod_qos(cluster.pod("model-server")).qos_class == "Guaranteed",
-                "`%kubectl describe pod model-server` shows the QoS class. Why isn't it Guaranteed?",
-                "Give `metrics` limits that equal its requests.",
+            *hints_while(
+                lambda cluster: not {"main", "metrics"} <= _containers(cluster).keys(),
+                "Keep both containers and their names, `main` and `metrics`.",
             ),
-            "Each core has two CPUs. Which numbers of CPUs fill whole cores?",
-            "Give `main` an even number of CPUs.",
+            *hints_while(
+                lambda cluster: exclusive_cpus_of(cluster, "model-server", "metrics"),
+                "A container of a Guaranteed pod can still request a fraction of a CPU.",
+            ),
+            *hints_while(
+                lambda cluster: (
+                    not guaranteed_cpus(cluster.pod("model-server"), _containers(cluster)["main"])
+                ),
+                "There are two conditions for exclusive CPUs. Which of them does the pod meet?",
+            ),
+            *hints_while(
+                lambda cluster: any(map(_prevents_guaranteed, _containers(cluster).values())),
+                "`%kubectl describe pod model-server` shows the QoS class. Why isn't it Guaranteed?",
+            ),
+            *hints_while(
+                lambda cluster: _prevents_guaranteed(_containers(cluster)["metrics"]),
+                "Give `metrics` limits for CPU and memory that equal its requests.",
+            ),
+            *hints_while(
+                lambda cluster: _containers(cluster)["main"].requests["cpu"].milli_value() % 2000,
+                "Each core has two CPUs. Which numbers of CPUs fill whole cores?",
+                "Give `main` an even number of CPUs.",
+            ),
         ],
         solution=solution,
         mistakes=[
@@ -251,4 +280,9 @@ def unpinned_server() -> Scenario:
             recreate(_server_manifest(4, limits_only(1, "128Mi"))),
             recreate(_server_manifest(4, None)),
         ],
+        after_pass=lambda _: (
+            "`metrics` had no limits, so the pod wasn't Guaranteed, and `main` requested a fraction of a CPU. Either "
+            "is enough to keep `main` in the shared pool. Now it meets both conditions, and its even number of CPUs "
+            "fills whole cores, which other pods can't use even while it's idle."
+        ),
     )

@@ -6,7 +6,9 @@
 
 from functools import partial
 
+from kubedev.course._repairs import keeps_running
 from kubedev.course.lab15.clusters import (
+    DRIVER,
     Gpu,
     allocated_devices,
     claim_manifest,
@@ -23,6 +25,8 @@ from kubedev.course.lab15.matching import matching_exercise
 from kubedev.course.lab15.narrowing import trace_allocation
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab import Choice, Cluster, Goal, Lesson, Options, Question, Scenario, Stepper, Toggle
+from kubedev.lab.teaching.scenario import hints_while
+from kubedev.scheduler.dra.steps import StepOutcome
 from kubedev.views.drawing import Diagram
 
 __all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
@@ -185,6 +189,33 @@ def _gpus(cluster: Cluster) -> list[Gpu]:
     return [gpu for node, name in allocated_devices(cluster, "llm") if (gpu := gpu_of(node, name))]
 
 
+def _no_gpu_is_selected(cluster: Cluster) -> bool:
+    outcomes = {step.look for allocation in cluster.try_claims("llm") for step in allocation.steps}
+    return StepOutcome.NOT_SELECTED in outcomes and outcomes <= {StepOutcome.NOT_SELECTED, StepOutcome.IN_USE}
+
+
+def _matched_attributes(cluster: Cluster) -> set[str | None]:
+    claim = cluster.state.store.resource_claims["default/llm-gpus"]
+    return {constraint.match_attribute for constraint in claim.spec.constraints}
+
+
+def _find_wrong_allocation(cluster: Cluster) -> str:
+    if _gpus(cluster):
+        return "`llm` has the wrong GPUs, and its claim can't be replaced while the pod is using it."
+    return ""
+
+
+def _explain_claim(cluster: Cluster) -> str:
+    cause = (
+        "The claim selected a model that this cluster doesn't have, and its constraint named the attribute "
+        "`pcieSwitch`, which this driver calls `switch`. The scheduler reports both faults with the same message."
+    )
+    claims = cluster.state.store.resource_claims.values()
+    if any(each.match_attribute == f"{DRIVER}/switch" for claim in claims for each in claim.spec.constraints):
+        return f"{cause} Your claim only uses what the driver's slices publish."
+    return f"{cause} Your claim has no constraint on the switch, so it relies on how this particular node is wired."
+
+
 def _replace_claim(cluster: Cluster, *, count: int = 2, memory: int = 40, match: str = "switch") -> None:
     cluster.kubectl("apply --force -f -", claim_manifest("llm-gpus", count=count, memory=memory, match=match))
 
@@ -235,16 +266,28 @@ spec:
                 "The GPUs are on the same switch.",
                 lambda cluster: len({gpu.switch for gpu in _gpus(cluster)}) == 1,
             ),
-            Goal("`trainer` is still running.", lambda cluster: cluster.pod("trainer").phase == "Running"),
+            keeps_running("`trainer` is still running.", ["trainer"]),
         ],
+        needs=["Pod llm", "Pod trainer", "DeviceClass gpu", "Node gpu-node-2"],
+        replaceable=["ResourceClaim llm-gpus"],
+        dead_end=_find_wrong_allocation,
         hints=[
-            "What does the claim ask for, and what do the devices have? Compare the claim with "
-            "`%kubectl get resourceslices -o yaml`.",
-            '`broken.explain_claims("llm")` shows what the allocator found for each device. On a real cluster, '
-            "`kubedev why` gives you a summary of the same information.",
-            "Does any GPU pass the selector? The claim `big-gpu` shows how to select by memory instead.",
-            "After you fix the selector, run `explain_claims` again. Has the reason changed?",
-            "A device can't satisfy a constraint on an attribute it lacks. What does the slice call that attribute?",
+            *hints_while(
+                lambda cluster: cluster.try_claims("llm"),
+                "What does the claim ask for, and what do the devices have? Compare the claim with "
+                "`%kubectl get resourceslices -o yaml`.",
+                '`broken.explain_claims("llm")` shows what the allocator found for each device. On a real cluster, '
+                "`kubedev why` gives you a summary of the same information.",
+            ),
+            *hints_while(
+                _no_gpu_is_selected,
+                "Does any free GPU pass the selector? The claim `big-gpu` shows how to select by memory.",
+            ),
+            *hints_while(
+                lambda cluster: _matched_attributes(cluster) - {f"{DRIVER}/switch", f"{DRIVER}/model"},
+                "A device can't satisfy a constraint on an attribute it lacks. What does the slice call that "
+                "attribute?",
+            ),
         ],
         solution=solution,
         mistakes=[
@@ -255,4 +298,5 @@ spec:
             partial(_replace_claim, memory=0),
             _take_trainers_gpu,
         ],
+        after_pass=_explain_claim,
     )

@@ -1,17 +1,19 @@
 """The broken cluster of lab 16: a MIG layout that the plugin can't list, and an instance that is too small."""
 
+import re
+
 from kubedev.course._gpu_apps import (
-    START_OVER,
+    PLUGIN,
     configure_plugin,
     count_working,
     deployment,
     gpu_cluster,
-    offers_gpus,
     pods_of,
 )
+from kubedev.course._repairs import PLUGIN_DAEMON_SET, pod_template
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Goal, Scenario
-from kubedev.lab.teaching.scenario import hints_until
+from kubedev.lab.teaching.scenario import hints_until, hints_while
 
 _SMALL, _MEDIUM = "nvidia.com/mig-1g.10gb", "nvidia.com/mig-2g.20gb"
 
@@ -28,6 +30,19 @@ def _start() -> Cluster:
 def _nothing_is_shared(cluster: Cluster) -> bool:
     seen = [gpu.id for pod in pods_of(cluster) for gpu in cluster.gpus_of(pod.name)]
     return len(seen) == len(set(seen))
+
+
+def _offers_instances(cluster: Cluster) -> bool:
+    return any("/mig-" in name and amount.value() for name, amount in cluster.node().allocatable.items())
+
+
+def _has_original_layout(cluster: Cluster) -> bool:
+    return cluster.state.gpu_nodes["gpu-node-1"].layout == "all-balanced"
+
+
+def _config_says_mixed(cluster: Cluster) -> bool:
+    config = cluster.state.store.config_maps[f"kube-system/{PLUGIN}"].data["config.yaml"]
+    return bool(re.search(r"migStrategy\W+mixed\b", config))
 
 
 def repartitioned_node() -> Scenario:
@@ -75,22 +90,48 @@ def repartitioned_node() -> Scenario:
             Goal(
                 "No pod can use another pod's GPU memory.",
                 _nothing_is_shared,
-                f"Each pod needs a MIG instance of its own. {START_OVER}",
+                "Several pods have been given the same GPU or instance, and each needs a MIG instance of its own.",
+                final=True,
             ),
+        ],
+        needs=[
+            "Deployment notebook",
+            "Deployment chatbot",
+            PLUGIN_DAEMON_SET,
+            f"ConfigMap {PLUGIN}",
+            "Node gpu-node-1",
         ],
         hints=[
             *hints_until(
-                offers_gpus,
+                _has_original_layout,
+                "You changed the node's MIG layout. The original one, `all-balanced`, has instances for all five pods.",
+            ),
+            *hints_until(
+                _offers_instances,
                 "Work backward from the pods. What does the scheduler say is missing, and does the node offer it? Try "
                 "`%kubectl describe pods -l app=chatbot` and `%kubectl describe node`.",
                 "Which program tells the kubelet about GPUs? Try `%kubectl -n kube-system get pods`, and then "
                 "`%kubectl -n kube-system logs daemonset/nvidia-device-plugin`.",
-                "The node's layout is `all-balanced`, which the strategy `single` can't list. Run "
-                "`%kubectl -n kube-system edit configmap nvidia-device-plugin`, switch to `mixed`, and restart the "
-                "plugin.",
+                *hints_until(
+                    _config_says_mixed,
+                    "Only the strategy `mixed` can list instances of different sizes. Run "
+                    "`%kubectl -n kube-system edit configmap nvidia-device-plugin`, switch to `mixed`, and restart the "
+                    "plugin.",
+                ),
+                *hints_while(
+                    _config_says_mixed,
+                    "The plugin only reads its ConfigMap when it starts. If you haven't restarted it since your edit, "
+                    "run `%kubectl -n kube-system rollout restart daemonset nvidia-device-plugin`.",
+                ),
             ),
-            "If `chatbot` crashes, read `%kubectl logs deployment/chatbot`. How much memory does its instance have?",
-            "Run `%kubectl edit deployment chatbot`, and ask for `nvidia.com/mig-3g.40gb` instead.",
+            *hints_while(
+                lambda cluster: (
+                    pod_template(cluster, "chatbot").containers[0].limits.keys() & {_SMALL, _MEDIUM}
+                ),
+                "If `chatbot` crashes, read `%kubectl logs deployment/chatbot`. How much memory does its instance "
+                "have?",
+                "Run `%kubectl edit deployment chatbot`, and ask for `nvidia.com/mig-3g.40gb` instead.",
+            ),
         ],
         solution=solution,
         mistakes=[only_fix_the_plugin, shrink_the_model, time_slice_instead],

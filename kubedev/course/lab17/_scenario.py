@@ -2,20 +2,22 @@
 
 from typing import Any
 
+from kubedev.api.selectors import Taint
 from kubedev.course._gpu_apps import (
     PLUGIN,
-    START_OVER,
     count_working,
     deployment,
     gpu_cluster,
     offers_gpus,
     pods_of,
 )
+from kubedev.course._repairs import PLUGIN_DAEMON_SET, has_nvidia_runtime, pod_template, tolerates_taint
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Goal, Scenario
-from kubedev.lab.teaching.scenario import hints_until
+from kubedev.lab.teaching.scenario import hints_until, hints_while
 
 _NEW_NODE = "gpu-node-2"
+_TAINT = Taint(key="team", value="research", effect="NoSchedule")
 
 
 def _trainer(gpus: int, **spec: Any) -> str:
@@ -49,6 +51,10 @@ def _is_reserved(cluster: Cluster) -> bool:
     return any(
         (taint.key, taint.value, taint.effect) == ("team", "research", "NoSchedule") for taint in taints
     )
+
+
+def _has_intruder(cluster: Cluster) -> bool:
+    return not all(tolerates_taint(pod, _TAINT) for pod in cluster.state.store.pods_on(_NEW_NODE))
 
 
 def new_node() -> Scenario:
@@ -85,31 +91,55 @@ def new_node() -> Scenario:
             Goal(
                 "`inference` is still working.",
                 lambda cluster: count_working(cluster, "inference", 20) >= 1,
-                f"The cluster has enough GPUs for both. {START_OVER}",
             ),
             Goal(
-                f"`{_NEW_NODE}` is still reserved for the research team.",
-                _is_reserved,
-                "Without its taint, any pod can land on the new node. Put the taint `team=research:NoSchedule` back.",
+                f"`{_NEW_NODE}` is still reserved for the research team, and every pod on it tolerates that.",
+                lambda cluster: _is_reserved(cluster) and not _has_intruder(cluster),
             ),
+        ],
+        needs=[
+            "Deployment trainer",
+            "Deployment inference",
+            PLUGIN_DAEMON_SET,
+            "RuntimeClass nvidia",
+            f"Node {_NEW_NODE}",
         ],
         hints=[
             *hints_until(
-                _has_plugin_pod,
-                "Follow the chain, and find the first link that is broken. Does the new node offer any GPUs? Try "
-                f"`%kubectl describe node {_NEW_NODE}`.",
-                "Is the plugin running on that node? Try `%kubectl -n kube-system get pods -o wide`, and compare the "
-                "node's taints with the DaemonSet's tolerations.",
-                "Run `%kubectl -n kube-system edit daemonset nvidia-device-plugin`, and add a toleration for `team`.",
+                _is_reserved,
+                "Without its taint, any pod can land on the new node. Put the taint `team=research:NoSchedule` back.",
+            ),
+            *hints_while(
+                _has_intruder,
+                f"A pod on `{_NEW_NODE}` doesn't tolerate the taint, so it couldn't come back if it were deleted. If "
+                "it belongs there, give its workload a toleration. Otherwise, delete it once the taint is back.",
             ),
             *hints_until(
                 lambda cluster: offers_gpus(cluster, _NEW_NODE),
+                "Follow the chain, and find the first link that is broken. Does the new node offer any GPUs? Try "
+                f"`%kubectl describe node {_NEW_NODE}`.",
+            ),
+            *hints_until(
+                lambda cluster: tolerates_taint(pod_template(cluster, PLUGIN), _TAINT),
+                *hints_until(
+                    _has_plugin_pod,
+                    "Is the plugin running on the new node? Try `%kubectl -n kube-system get pods -o wide`, and "
+                    "compare the node's taints with the DaemonSet's tolerations.",
+                ),
+                "Run `%kubectl -n kube-system edit daemonset nvidia-device-plugin`, and add a toleration for `team`.",
+            ),
+            *hints_until(
+                lambda cluster: has_nvidia_runtime(cluster, PLUGIN) or offers_gpus(cluster, _NEW_NODE),
                 "If the plugin's pod on the new node crashes, read its log with `%kubectl -n kube-system logs POD`.",
-                "The plugin can't find the driver, because this node's default runtime is runc. Add "
+                "The plugin can't find the driver on the new node, because the default runtime there is runc. Add "
                 "`runtimeClassName: nvidia` to the DaemonSet's pod template, next to `containers`.",
             ),
-            "If `trainer` crashes, read `%kubectl logs deployment/trainer`. Which runtime does its pod get?",
-            "`trainer` needs `runtimeClassName: nvidia` too, unless you switch the plugin to CDI.",
+            *hints_until(
+                lambda cluster: has_nvidia_runtime(cluster, "trainer") or _trainer_works(cluster),
+                "If `trainer` crashes, read `%kubectl logs deployment/trainer`. Which runtime does its pod get?",
+                "`trainer` needs `runtimeClassName: nvidia` too, unless you switch the plugin to CDI and then replace "
+                "`trainer`'s pod.",
+            ),
         ],
         solution=solution,
         mistakes=[only_fix_the_plugin, remove_the_taint, bypass_the_plugin],

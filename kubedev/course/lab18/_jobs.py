@@ -83,9 +83,3 @@ def gpus_per_pod(job: dict[str, dict[str, dict[str, object]]]) -> int:
 def pods_of(cluster: Cluster, job: str) -> list[Pod]:
     """Return a Job's pods in the order in which they were created."""
     return [pod for pod in cluster.state.store.pods.values() if pod.labels.get("job-name") == job]
-
-
-def is_working(cluster: Cluster, pod: Pod) -> bool:
-    """Return whether a pod is running and has stopped waiting for the other pods of its Job."""
-    container = cluster.state.containers.get((pod.uid, pod.containers[0].name))
-    return pod.phase == "Running" and container is not None and container.work_started is not None

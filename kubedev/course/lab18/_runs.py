@@ -4,10 +4,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+from kubedev.course._repairs import is_working
 from kubedev.course.lab18._jobs import (
     Job,
     free_gpus,
-    is_working,
     pods_of,
     start_plain_cluster,
     suspended_jobs,

@@ -1,13 +1,11 @@
 """Lab 18's broken cluster: two jobs that block each other, one of which wouldn't fit even by itself."""
 
-import json
-from typing import Any
-
-from kubedev.course._gpu_apps import PLUGIN, START_OVER, deployment, gpu_cluster
-from kubedev.course.lab18._jobs import GPUS_PER_NODE, Job, gpus_per_pod, is_working, pods_of
+from kubedev.course._gpu_apps import PLUGIN, deployment, gpu_cluster
+from kubedev.course._repairs import PLUGIN_DAEMON_SET, JobRecord, holds_idle_gpus, is_working, pod_template
+from kubedev.course.lab18._jobs import GPUS_PER_NODE, Job, gpus_per_pod, pods_of
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Goal, Scenario
-from kubedev.lab.teaching.scenario import hints_until
+from kubedev.lab.teaching.scenario import hints_while
 
 JOBS = (Job("vision", 3, 2), Job("translate", 5, 2))
 
@@ -22,34 +20,60 @@ def _start() -> Cluster:
     return cluster
 
 
-def _find_job(cluster: Cluster, name: str) -> dict[str, Any]:
-    """Return a Job as JSON. Raises KeyError if it's gone."""
-    items = json.loads(cluster.kubectl("get jobs -o json"))["items"]
-    job: dict[str, Any] = {item["metadata"]["name"]: item for item in items}[name]
-    return job
-
-
 def _gets_work_done(cluster: Cluster, name: str) -> bool:
-    pods = [pod for pod in pods_of(cluster, name) if pod.phase == "Succeeded" or is_working(cluster, pod)]
-    return len(pods) >= int(_find_job(cluster, name)["spec"]["completions"]) > 0
+    job = JobRecord(cluster, name)
+    working = sum(is_working(cluster, pod) for pod in pods_of(cluster, name))
+    return job.succeeded + working >= int(job.manifest["spec"]["completions"]) > 0
 
 
 def _is_the_same_work(cluster: Cluster, original: Job) -> bool:
-    job = _find_job(cluster, original.name)
-    spec, (container,) = job["spec"], job["spec"]["template"]["spec"]["containers"]
+    job = JobRecord(cluster, original.name)
+    spec, (container,) = job.manifest["spec"], job.manifest["spec"]["template"]["spec"]["containers"]
     command = [*container.get("command", ()), *container.get("args", ())]
     return bool(
-        spec["parallelism"] >= spec["completions"]
-        and spec["completions"] * gpus_per_pod(job) == original.pod_count * original.gpus_per_pod
+        (job.most_at_once if job.succeeded else spec["parallelism"]) >= spec["completions"]
+        and spec["completions"] * gpus_per_pod(job.manifest) == original.pod_count * original.gpus_per_pod
         and command == ["gpu-workload", "--wait-for-peers", "--seconds", str(original.seconds)]
     )
 
 
-def _inference_is_undisturbed(cluster: Cluster) -> bool:
+def _count_original_inference_pods(cluster: Cluster) -> int:
     pods = [pod for pod in cluster.state.store.pods.values() if pod.labels.get("app") == "inference"]
-    first = [pod for pod in pods if pod.phase == "Running" and not pod.creation_timestamp]
+    return sum(pod.phase == "Running" and not pod.creation_timestamp for pod in pods)
+
+
+def _has_same_gpus(cluster: Cluster) -> bool:
     nodes = cluster.state.store.nodes.values()
-    return len(first) == 2 and [node.capacity[GPU].value() for node in nodes] == [GPUS_PER_NODE] * 3
+    return [node.capacity.get(GPU) and node.capacity[GPU].value() for node in nodes] == [GPUS_PER_NODE] * 3
+
+
+def _is_spoiled(cluster: Cluster, name: str) -> bool:
+    """Return whether a Job has failed, or has done some of its work without all of its pods."""
+    job = JobRecord(cluster, name)
+    return job.has_failed or job.ran_short_of_pods
+
+
+def _find_dead_end(cluster: Cluster) -> str:
+    if _count_original_inference_pods(cluster) < 2:
+        return "A pod of `inference` is gone, and a replacement doesn't count."
+    if not _has_same_gpus(cluster):
+        return "The cluster's nodes or GPUs have changed, and this exercise doesn't allow that."
+    if _is_spoiled(cluster, "vision"):
+        return "`vision` has failed, or has done some of its work without all of its pods."
+    if (
+        "Job/default/vision" not in cluster.state.store.workloads
+        and not JobRecord(cluster, "vision").succeeded
+    ):
+        return "The Job `vision` is gone, and it never did its work."
+    return ""
+
+
+def _is_suspended(cluster: Cluster, name: str) -> bool:
+    return bool(cluster.state.store.workloads[f"Job/default/{name}"].manifest["spec"].get("suspend"))
+
+
+def _translate_has_large_pods(cluster: Cluster) -> bool:
+    return pod_template(cluster, "translate").containers[0].limits[GPU].value() > 1
 
 
 def _replace_translate(cluster: Cluster, job: Job) -> None:
@@ -77,8 +101,8 @@ def stalled_jobs() -> Scenario:
     """Have the reader get two deadlocked jobs to run, next to a Deployment that splits up the free GPUs."""
 
     def solution(broken: Cluster) -> None:
-        # The jobs block each other, so let vision go first.
-        broken.kubectl("""patch job translate -p '{"spec": {"suspend": true}}'""")
+        # The jobs block each other, so let vision go first. Suspending translate would work too.
+        broken.kubectl("delete job translate --ignore-not-found")
         broken.kubectl("wait job/vision --for=condition=complete --timeout=1h")
         # The nodes now have 3, 3 and 4 free GPUs. Ten pods with one GPU fit there, but five pods with two don't.
         manifest = """
@@ -114,24 +138,46 @@ def stalled_jobs() -> Scenario:
             Goal(
                 "Both jobs still run the same command, with 6 and 10 GPUs at once.",
                 lambda cluster: all(_is_the_same_work(cluster, job) for job in JOBS),
-                "You may change how a job's GPUs are divided among its pods, but not its command or its total.",
+                "You may change how a job's GPUs are divided among its pods, but not its command or its total, and "
+                "all of its pods have to run at the same time.",
             ),
             Goal(
                 "The pods of `inference` and the nodes' GPUs are unchanged.",
-                _inference_is_undisturbed,
-                START_OVER,
+                lambda cluster: _count_original_inference_pods(cluster) == 2 and _has_same_gpus(cluster),
             ),
         ],
+        needs=["Deployment inference", PLUGIN_DAEMON_SET],
+        replaceable=["Job translate"],
+        dead_end=_find_dead_end,
         hints=[
-            *hints_until(
-                lambda cluster: _gets_work_done(cluster, "vision"),
+            *hints_while(
+                lambda cluster: _is_spoiled(cluster, "translate"),
+                "This `translate` has failed, or has done some of its work without all of its pods. Delete the Job, "
+                "and create it again.",
+            ),
+            *hints_while(
+                lambda cluster: all(holds_idle_gpus(cluster, job.name) for job in JOBS),
                 "Which pods hold GPUs without doing any work, and what are they waiting for?",
                 "Suspend one job, and let time pass with `%kubectl wait job/NAME --for=condition=complete "
                 "--timeout=1h`.",
             ),
-            "If a job is stuck all by itself, count the free GPUs on each node with `get pods -o wide`.",
-            "Next to `inference`, the nodes have 3, 3 and 4 free GPUs. That is ten, but only four pods with two GPUs "
-            "fit. Let `vision` finish, and then create `translate` again with smaller pods.",
+            *hints_while(
+                _translate_has_large_pods,
+                "If a job is stuck all by itself, count the free GPUs on each node with `get pods -o wide`.",
+                "Next to `inference`, the nodes have 3, 3 and 4 GPUs. That is ten, but only four pods with two GPUs "
+                "fit, so `translate` has to be created again with smaller pods.",
+            ),
+            *hints_while(
+                lambda cluster: any(is_working(cluster, pod) for pod in pods_of(cluster, "vision")),
+                "There aren't enough GPUs for both jobs at once, so let `vision` finish with `broken.advance(600)`.",
+            ),
+            *hints_while(
+                lambda cluster: any(
+                    _is_suspended(cluster, job.name) and not _gets_work_done(cluster, job.name)
+                    for job in JOBS
+                ),
+                "A suspended Job has no pods. When it's that job's turn, set its `spec.suspend` back to `false`.",
+            ),
         ],
         solution=solution,
         mistakes=[

@@ -1,11 +1,20 @@
 """The things that go wrong. Each function plants a fault in a `Site`, and returns what the lab says about it."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 import yaml
 
-from kubedev.course._gpu_apps import PLUGIN
+from kubedev.api.selectors import Taint
+from kubedev.course._gpu_apps import PLUGIN, offers_gpus, pods_of
+from kubedev.course._repairs import (
+    has_nvidia_runtime,
+    holds_failed_gpu,
+    holds_idle_gpus,
+    is_ready,
+    pod_template,
+    tolerates_taint,
+)
 from kubedev.course.lab19._evidence import Clue
 from kubedev.course.lab19._site import DAY, HOUR, App, Site, apply, patch, patch_pods, run, wait
 from kubedev.course.pod_manifest import GPU
@@ -22,6 +31,8 @@ class Fault:
     `report` is the ticket's headline and text. `symptom` and `broken` are links of the chain, and `cause` is a key of
     the troubleshooting chart. `repair` lists kubectl commands, and a command's input follows its first line.
 
+    `is_there` says whether the last of the `hints` is still true of a cluster. The other two are about the symptom.
+
     A diagnosis may name `also_broken` instead of `broken`, where one could argue for either link, and `blame` says
     why.
     """
@@ -34,6 +45,7 @@ class Fault:
     title: str
     explanation: str
     hints: tuple[str, str, str]
+    is_there: Callable[[Cluster], object]
     clues: Sequence[Clue]
     repair: Sequence[str]
     also_broken: str = ""
@@ -90,9 +102,19 @@ def _move(site: Site) -> str:
     return patch_pods(f"deployment {site.movable.name}", nodeSelector=hostname)
 
 
+def _has_pod_on(cluster: Cluster, app: App, node: str) -> bool:
+    """Return whether one of an app's pods is on a node. With "", return whether one is waiting for a node."""
+    return any(pod.node_name == node for pod in pods_of(cluster, app.name))
+
+
+def _is_ready(cluster: Cluster, app: App) -> bool:
+    return any(map(is_ready, pods_of(cluster, app.name)))
+
+
 def untolerated_taint(site: Site) -> Fault:
     node, key = site.node, site.random.choice(("dedicated", "team", "reserved"))
     toleration = {"key": key, "operator": "Exists", "effect": "NoSchedule"}
+    taint = Taint(key=key, value="ml", effect="NoSchedule")
     site.change_target(pod_spec={"tolerations": [toleration]})
     site.free[node] = site.size
     site.before += [
@@ -116,6 +138,7 @@ def untolerated_taint(site: Site) -> Fault:
             f"{node} has the taint `{key}=ml:NoSchedule`. Your workload tolerates it, but the plugin's DaemonSet "
             "doesn't, so the node has no plugin. Add a toleration to the DaemonSet.",
         ),
+        is_there=lambda cluster: not tolerates_taint(pod_template(cluster, PLUGIN), taint),
         clues=[
             _unschedulable(site),
             _offers_none(site),
@@ -151,8 +174,10 @@ def failed_gpu(site: Site) -> Fault:
             f"Run `logs deployment/{app.name}`. Then compare capacity with allocatable in `describe node` for the "
             "pod's node, and read the log of the plugin there.",
             f"One of the pod's GPUs on {node} has failed, and the container gets the same GPU at every restart. "
-            "Delete the pod, so that its replacement gets healthy ones.",
+            "Delete the pod, so that its replacement gets healthy ones. A plugin that has restarted offers the failed "
+            "GPU again, so in that case, cordon the node first.",
         ),
+        is_there=lambda cluster: holds_failed_gpu(cluster, app.name),
         clues=[
             _cuda_error(site, "The program crashed at every restart."),
             Clue("kubelet", f"describe node {node}", rf"{GPU}: +\d+", "Allocatable was one below capacity."),
@@ -193,6 +218,7 @@ def stuck_rollout(site: Site) -> Fault:
             "Every GPU is in use, and the update won't stop the old pod until the new one runs. Set `maxSurge: 0` "
             "and `maxUnavailable: 1` under `spec.strategy.rollingUpdate`.",
         ),
+        is_there=lambda cluster: _has_pod_on(cluster, app, site.node) and _has_pod_on(cluster, app, ""),
         clues=[
             _unschedulable(site, "The new pod found no free GPU."),
             Clue(
@@ -229,6 +255,10 @@ def greedy_neighbor(site: Site) -> Fault:
             "`get pods -A -o wide`, and run `exec POD -- nvidia-smi -L` in each. Does each see what it requested?",
             f"`{tool.name}` requests no GPU, but its CUDA image gets all the GPUs of {node}, and it fills their "
             "memory. The ticket says that it needs at most one, so give it a limit of one `nvidia.com/gpu`.",
+        ),
+        is_there=lambda cluster: (
+            _has_pod_on(cluster, tool, node)
+            and GPU not in pod_template(cluster, tool.name).containers[0].limits
         ),
         clues=[
             _cuda_error(site, "The GPUs that it was given were already nearly full."),
@@ -281,6 +311,7 @@ def full_quota(site: Site) -> Fault:
             f"The namespace's GPU quota is full, because the Pending pod of `{stuck.name}` counts too. Delete or "
             "suspend that Job.",
         ),
+        is_there=lambda cluster: _has_pod_on(cluster, stuck, "") and not pods_of(cluster, app.name),
         clues=[
             Clue("api", f"describe job {app.name}", "exceeded quota.*", "The API server rejected the pod."),
             Clue(
@@ -290,7 +321,7 @@ def full_quota(site: Site) -> Fault:
                 "This pod could never run, but it counted against the quota.",
             ),
         ],
-        repair=[f"delete job {stuck.name}"],
+        repair=[f"delete job {stuck.name} --ignore-not-found"],
     )
 
 
@@ -316,6 +347,7 @@ def scattered_gpus(site: Site) -> Fault:
             f"{second}. Move it with a `nodeSelector` for `kubernetes.io/hostname`, or cordon {node} while you "
             "replace its pod.",
         ),
+        is_there=lambda cluster: _has_pod_on(cluster, site.movable, node) and _has_pod_on(cluster, app, ""),
         clues=[
             _unschedulable(site),
             _requested(
@@ -348,8 +380,9 @@ def plugin_under_runc(site: Site) -> Fault:
             _WHICH_NODE,
             _READ_PLUGIN,
             f"The plugin's log on {node} says `Failed to initialize NVML`, because it runs under runc there. Set "
-            "`runtimeClassName: nvidia` in the DaemonSet, or undo its last rollout.",
+            "`runtimeClassName: nvidia` in the DaemonSet, or undo the rollout that removed it.",
         ),
+        is_there=lambda cluster: not has_nvidia_runtime(cluster, PLUGIN) and not offers_gpus(cluster, node),
         clues=[
             _unschedulable(site),
             _offers_none(site),
@@ -387,6 +420,7 @@ def workload_under_runc(site: Site) -> Fault:
             f"The default runtime on {node} is runc. Set `runtimeClassName: nvidia` in the pod template of "
             f"`{app.name}`.",
         ),
+        is_there=lambda cluster: not has_nvidia_runtime(cluster, app.name) and not _is_ready(cluster, app),
         clues=[
             _cuda_error(site, "The container had no driver."),
             Clue(
@@ -431,9 +465,10 @@ def renamed_resource(site: Site) -> Fault:
         hints=(
             _WHICH_NODE,
             f"{_READ_NODES}\n\nThen read the plugin's settings with `describe configmap -n kube-system`.",
-            f"The plugin's ConfigMap renames the resource to `{GPU}.shared`. Remove its `sharing` section, and "
-            "then restart the plugin's pods, because they only read it when they start.",
+            f"The plugin's ConfigMap made it rename the resource to `{GPU}.shared`. Once the ConfigMap has no "
+            "`sharing` section, restart the plugin's pods, because they only read it when they start.",
         ),
+        is_there=lambda cluster: cluster.node(site.node).allocatable[f"{GPU}.shared"].value(),
         clues=[
             _unschedulable(site),
             Clue(
@@ -487,6 +522,7 @@ def topology_rejections(site: Site) -> Fault:
             f"{node} has one free GPU on each NUMA node, and the pod needs two on the same one. `{site.movable.name}` "
             f"holds the GPU that would complete a pair, and {site.nodes[1]} has room for it.",
         ),
+        is_there=lambda cluster: _has_pod_on(cluster, site.movable, node) and not _is_ready(cluster, app),
         clues=[
             _requested(node, f"To the scheduler, two of the {site.size} GPUs were free."),
             Clue(
@@ -531,6 +567,7 @@ def lost_in_reboot(site: Site) -> Fault:
             f"`edit pod {app.name}`, and remove `nodeName`. Then delete the pod and create it again, or better, make "
             "it a Deployment with the same name.",
         ),
+        is_there=lambda cluster: cluster.pod(app.name).phase == "Failed" and not _is_ready(cluster, app),
         clues=[
             Clue(
                 "kubelet",
@@ -570,6 +607,7 @@ def deadlocked_jobs(site: Site) -> Fault:
             "Each Job has two of its three pods, and waits for the third. Patch `spec.suspend` of one Job to `true`, "
             "so that the other can run. Then set it back to `false`.",
         ),
+        is_there=lambda cluster: all(holds_idle_gpus(cluster, name) for name in site.job_names),
         clues=[
             _unschedulable(site, "Each Job had one pod that didn't fit."),
             Clue(
@@ -602,6 +640,9 @@ def stale_selector(site: Site) -> Fault:
             _WHICH_NODE,
             f"Compare `Node-Selectors` in `describe pod` with `get nodes -L {label}`.",
             f"The pod selects `{wrong}`, but the nodes are labeled `{product}`. Correct the Deployment's selector.",
+        ),
+        is_there=lambda cluster: (
+            wrong in pod_template(cluster, app.name).manifest["spec"]["nodeSelector"].values()
         ),
         clues=[
             _unschedulable(site, "The selector ruled out every node."),

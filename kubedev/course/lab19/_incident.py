@@ -7,14 +7,17 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from kubedev.cluster.state import ClusterState
+from kubedev.course._gpu_apps import PLUGIN
+from kubedev.course._repairs import PLUGIN_DAEMON_SET
 from kubedev.course.lab19 import _faults as faults
 from kubedev.course.lab19 import _promises as promises
 from kubedev.course.lab19._chain import LINKS, draw_debrief
 from kubedev.course.lab19._diagnosis import CAUSE_CHOICES, Verdict, find_stuck_pod, judge, rule_out_causes
 from kubedev.course.lab19._evidence import Evidence
-from kubedev.course.lab19._site import MINUTE, Site
+from kubedev.course.lab19._site import MINUTE, App, Site
 from kubedev.lab import Cluster, Goal, Scenario, progress_file
 from kubedev.lab.teaching.result import CheckResult
+from kubedev.lab.teaching.scenario import hints_while
 from kubedev.views.drawing import Canvas, Diagram
 
 SETTLE_SECONDS = 10 * MINUTE
@@ -94,17 +97,30 @@ class _IncidentScenario(Scenario):
             (f"{sentence} **{problem.replace('`', '')}**" if problem else sentence, met)
             for (sentence, met), problem in zip(result.goals, problems, strict=True)
         ]
-        hints = self.hints[3 * self.incident.faults_repaired(cluster) :]
-        site = self.incident.site
-        half_done = promises.deleted(cluster, [*site.targets, site.tool])
-        if advice := half_done or promises.asks_for_too_many(cluster, site.tool, 1):
-            hints = [advice, *hints]
-        elif any(problems[1:]):
-            hints = [_SIDE_EFFECT, *hints]
+        if self._find_dead_end(cluster, ()):
+            return replace(result, goals=goals)
         status = "failed" if self.incident.was_changed(cluster) else result.status
         message = f"{result.message} {self.incident.start_over}"
-        title = f"{label} is still open"
-        return replace(result, status=status, title=title, message=message, goals=goals, hints=hints)
+        return replace(result, status=status, title=f"{label} is still open", message=message, goals=goals)
+
+    def _how_to_start_over(self, cluster: Any) -> str:
+        return self.incident.start_over
+
+    def _find_hints(self, cluster: Any, unmet: Sequence[Goal]) -> list[str]:
+        site = self.incident.site
+        if gone := promises.deleted(cluster, [*site.targets, *site.flexible]):
+            return [f"{gone} {self.incident.start_over}"]
+        hints = super()._find_hints(cluster, unmet)
+        advice = promises.asks_for_too_many(cluster, site.tool, 1) or promises.suspended(
+            cluster, site.targets
+        )
+        if advice:
+            return [advice, *hints]
+        if moved := self.incident.find_needless_move(cluster):
+            return [moved, *hints]
+        if any(goal is not self.goals[0] for goal in unmet):
+            return [_SIDE_EFFECT, *hints]
+        return hints
 
     def __repr__(self) -> str:
         return f"<{self.incident.label}>"
@@ -128,13 +144,14 @@ class Incident:
         self.start_over = f"To start over, {how}."
         self.site = site = Site(number, seed)
         self.faults = [plant(site) for plant in INCIDENTS[number - 1]][::-1]
+        self._needs_a_move = any(fault.cause in ("scattered", "topology") for fault in self.faults)
         site.fill()
         self._shifts: WeakKeyDictionary[Cluster, _Shift] = WeakKeyDictionary()
         self._promises = self._list_promises()
 
     def _list_promises(self) -> list[tuple[str, Callable[[Cluster, _Shift], str]]]:
         site, app = self.site, self.site.target
-        flexible = [site.movable, site.decoy, site.tool]
+        flexible = site.flexible
         if len(site.targets) > 1:
             outcome, kept = (
                 f"`{app.name}` and `{site.targets[1].name}` have completed, with GPUs of their own.",
@@ -145,21 +162,13 @@ class Incident:
             outcome = f"`{app.name}` runs version 1.{app.version} with {gpus}"
             outcome += " of its own." if site.needs_own_gpus else ", which it may share."
             kept = f"You haven't changed the image, command, replicas or GPU count of `{app.name}`."
-        exempt = [*site.targets, *flexible, *site.old_jobs]
 
         def works(cluster: Cluster, shift: _Shift) -> str:
             problem = promises.not_working(cluster, site.targets, own_gpus=site.needs_own_gpus)
             return problem or promises.shared_while_running(cluster, site.targets, shift.step)
 
         def undisturbed(cluster: Cluster, shift: _Shift) -> str:
-            problem = promises.disturbed(cluster, shift.start, exempt)
-            if not problem and all(
-                promises.disturbed(cluster, shift.start, [each for each in exempt if each is not one])
-                for one in (site.movable, site.decoy)
-            ):
-                both = self._offer("and")
-                problem = f"You stopped both {both}, and the ticket allows only one. You have to start over."
-            return problem or promises.closed_to_new_pods(cluster, shift.start)
+            return self._find_disturbance(cluster) or promises.closed_to_new_pods(cluster, shift.start)
 
         return [
             (outcome, works),
@@ -176,6 +185,36 @@ class Incident:
                 lambda c, shift: next(promises.broken_rules(c, shift.start, shift.step), ""),
             ),
         ]
+
+    def _find_stopped(self, cluster: Cluster, *also: App) -> str:
+        """Say which pod was stopped although the ticket doesn't allow that, or although it belongs to `also`."""
+        site = self.site
+        exempt = [app for app in (*site.targets, *site.flexible, *site.old_jobs) if app not in also]
+        return promises.disturbed(cluster, self._shifts[cluster].start, exempt)
+
+    def _find_disturbance(self, cluster: Cluster) -> str:
+        if problem := self._find_stopped(cluster):
+            return problem
+        if all(self._find_stopped(cluster, app) for app in (self.site.movable, self.site.decoy)):
+            return f"You stopped both {self._offer('and')}, and the ticket allows only one."
+        return ""
+
+    def _find_dead_end(self, cluster: Cluster) -> str:
+        site, shift = self.site, self._shifts[cluster]
+        problem = (
+            next(promises.rules_broken_for_good(cluster, shift.start, shift.step), "")
+            or self._find_disturbance(cluster)
+            or promises.shared_while_running(cluster, site.targets, shift.step)
+        )
+        if not problem and self._needs_a_move and self._find_stopped(cluster, site.decoy):
+            return f"You stopped `{site.decoy.name}`, which fits nowhere else, and the ticket allows only one move."
+        return problem
+
+    def find_needless_move(self, cluster: Cluster) -> str:
+        """Say which workload has left its node although the repair doesn't call for that."""
+        if self._needs_a_move:
+            return ""
+        return promises.displaced(cluster, self._shifts[cluster].start, [self.site.movable, self.site.decoy])
 
     def _offer(self, conjunction: str) -> str:
         """Name the two workloads that may be moved, in an order that doesn't show which one helps."""
@@ -239,7 +278,9 @@ class Incident:
     def close(self, cluster: Cluster) -> str:
         """Record a diagnosis that the reader was asked for and never gave, and return a remark about that."""
         skipped = self._shifts[cluster].asked and self._save_diagnosis(False, "No diagnosis")
-        return "You gave no diagnosis first, so it counts as repaired, but not as diagnosed." * skipped
+        if skipped:
+            return "You gave no diagnosis first, so it counts as repaired, but not as diagnosed."
+        return ""
 
     def problem(self, cluster: Cluster, index: int) -> str:
         """Let a changed cluster settle, and say how it breaks one of the ticket's conditions, if it does."""
@@ -254,10 +295,24 @@ class Incident:
         return cluster.state is not self._shifts[cluster].start
 
     def faults_repaired(self, cluster: Cluster) -> int:
-        """Return 1 if there are two faults and the trace of the first one's cause is gone, and otherwise 0."""
+        """Return 1 if there are two faults and the first one is gone, and otherwise 0."""
         if len(self.faults) == 1 or cluster.closed:
             return 0
-        return int(not self.faults[0].clues[-1].follow(cluster).lines)
+        return int(not Goal("", self.faults[0].is_there).is_met(cluster))
+
+    def _hints_about(self, index: int) -> list[str]:
+        """Return a fault's hints, which are shown while it's the first one that is left."""
+        fault = self.faults[index]
+        question, look, answer = fault.hints
+        if index:
+            question = f"There is a second fault, so follow the chain again. {question}"
+        return hints_while(
+            lambda cluster: self.faults_repaired(cluster) == index and fault.is_there(cluster),
+            *hints_while(
+                lambda cluster: find_stuck_pod(cluster, self.site.target)[0] == fault.symptom, question, look
+            ),
+            answer,
+        )
 
     def scenario(self) -> Scenario:
         """Return the incident as an exercise."""
@@ -265,17 +320,18 @@ class Incident:
         def goal(index: int, sentence: str) -> Goal:
             return Goal(sentence, lambda cluster: not self.problem(cluster, index))
 
-        hints = list(self.faults[0].hints)
-        for fault in self.faults[1:]:
-            hints += [
-                f"There is a second fault, so follow the chain again. {fault.hints[0]}",
-                *fault.hints[1:],
-            ]
+        needs = [PLUGIN_DAEMON_SET]
+        if any(fault.broken == "plugin" for fault in self.faults):
+            needs.append(
+                f"ConfigMap {PLUGIN}"
+            )  # The repair restarts the plugin, which can't start without it.
         return _IncidentScenario(
             incident=self,
             start=self.start,
             goals=[goal(index, sentence) for index, (sentence, _) in enumerate(self._promises)],
-            hints=hints,
+            needs=needs,
+            dead_end=self._find_dead_end,
+            hints=[hint for index in range(len(self.faults)) for hint in self._hints_about(index)],
             solution=Commands([command for fault in self.faults for command in fault.repair]),
             after_pass=self.debrief,
         )

@@ -9,11 +9,12 @@ from kubedev.cluster import events as e
 from kubedev.cluster._nvidia.runtime import VARIABLE, is_plugin_image
 from kubedev.cluster.controllers._workloads.queries import active_pods, pods_of_workload
 from kubedev.cluster.state import ClusterState
+from kubedev.course._repairs import JobRecord, is_ready
 from kubedev.course.lab19._site import App
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster
 
-_START_OVER = "The check counts this even if you put it back, so you have to start over."
+_FOR_GOOD = "The check counts this even if you put it back."
 _OFF_LIMITS: Mapping[type, str] = {
     e.NodeCreated: "You added a node.",
     e.NodeDeleted: "You deleted a node.",
@@ -36,8 +37,7 @@ def _find(state: ClusterState, app: App) -> tuple[Mapping[str, Any] | None, list
 
 
 def _is_running(pod: Pod) -> bool:
-    is_ready = any(each.type == "Ready" and each.status == "True" for each in pod.conditions)
-    return is_ready and pod.phase == "Running" and pod.deletion_timestamp is None
+    return is_ready(pod) and pod.phase == "Running" and pod.deletion_timestamp is None
 
 
 def _is_plugin(pod: Pod) -> bool:
@@ -54,7 +54,7 @@ def not_working(cluster: Cluster, apps: Iterable[App], *, own_gpus: bool) -> str
     for app in apps:
         pods = _find(state, app)[1]
         if "--seconds" in app.arguments:
-            if (done := sum(pod.phase == "Succeeded" for pod in pods)) < app.replicas:
+            if (done := JobRecord(cluster, app.name).succeeded) < app.replicas:
                 return f"{done} of the {app.replicas} pods of `{app.name}` have completed."
             continue
         pods = active_pods(pods)
@@ -79,10 +79,18 @@ def not_working(cluster: Cluster, apps: Iterable[App], *, own_gpus: bool) -> str
 
 def shared_while_running(cluster: Cluster, apps: Iterable[App], step: int) -> str:
     """Check that the apps' completed pods had whole GPUs of their own, at every step from `step` on."""
-    done = {pod.uid: app for app in apps for pod in _find(cluster.state, app)[1] if pod.phase == "Succeeded"}
+    jobs = {app.name: app for app in apps if "--seconds" in app.arguments}
+    if not jobs:
+        return ""
     history = cluster.history
-    for index in range(max(step, history.first), cluster.position + 1) if done else ():
-        state = history[index].state
+    states = [history[index].state for index in range(max(step, history.first), cluster.position + 1)]
+    done = {
+        pod.uid: jobs[pod.labels["app"]]
+        for state in states
+        for pod in state.store.pods.values()
+        if pod.phase == "Succeeded" and pod.labels.get("app") in jobs
+    }
+    for state in states:
         seen = {
             uid: {gpu for gpu in container.gpu.visibility.gpus if gpu[:3] == "GPU"}
             for (uid, _), container in state.containers.items()
@@ -92,7 +100,7 @@ def shared_while_running(cluster: Cluster, apps: Iterable[App], step: int) -> st
         for uid in done.keys() & seen.keys():
             own = seen[uid].difference(*(gpus for other, gpus in seen.items() if other != uid))
             if len(own) < done[uid].gpus:
-                return f"The pod `{state.store.pods[uid].name}` had to share its GPUs. {_START_OVER}"
+                return f"The pod `{state.store.pods[uid].name}` had to share its GPUs. {_FOR_GOOD}"
     return ""
 
 
@@ -110,6 +118,27 @@ def asks_for_too_many(cluster: Cluster, app: App, needed: int) -> str:
                 f"`{app.name}` requests {count} GPUs, and no node has that many free. It needs at most {needed}, so "
                 "lower that number."
             )
+    return ""
+
+
+def displaced(cluster: Cluster, start: ClusterState, apps: Iterable[App]) -> str:
+    """Check that each of the apps has a pod on the node where it ran at the start."""
+    for app in apps:
+        node = _find(start, app)[1][0].node_name
+        if all(pod.node_name != node for pod in _find(cluster.state, app)[1]):
+            return (
+                f"`{app.name}` has lost its place on {node}, which can leave too few GPUs where they are needed. "
+                "Make room for it there and move it back, or start over."
+            )
+    return ""
+
+
+def suspended(cluster: Cluster, apps: Iterable[App]) -> str:
+    """Check that none of the apps is a suspended Job with work left to do."""
+    for app in apps:
+        spec = Fields.of(_find(cluster.state, app)[0] or {}).child("spec")
+        if spec.boolean("suspend") and JobRecord(cluster, app.name).succeeded < app.replicas:
+            return f"`{app.name}` is suspended, so it has no pods. Set its `spec.suspend` back to `false`."
     return ""
 
 
@@ -138,6 +167,10 @@ def cut_down(cluster: Cluster, apps: Iterable[App]) -> str:
         counts = (spec.integer(key, app.replicas) for key in ("replicas", "parallelism", "completions"))
         if min(counts) < app.replicas:
             return f"`{app.name}` was scaled down."
+        if "--wait-for-peers" in app.arguments and JobRecord(cluster, app.name).ran_short_of_pods:
+            return (
+                f"`{app.name}` did some of its work without all of its pods, so it has to be created again."
+            )
         command = [*container.texts("command"), *container.texts("args")]
         if (container.text("image"), command) != (app.image, app.command):
             return f"`{app.name}` has a different image or command."
@@ -155,7 +188,7 @@ def disturbed(cluster: Cluster, start: ClusterState, exempt: Iterable[App]) -> s
         if not (
             now and uid in state.store.pods and now.attempt == container.attempt and now.phase == "running"
         ):
-            return f"The pod `{pod.name}` was stopped, so you have to start over."
+            return f"The pod `{pod.name}` was stopped, and a replacement doesn't count."
     return ""
 
 
@@ -179,25 +212,31 @@ def closed_to_new_pods(cluster: Cluster, start: ClusterState) -> str:
     return "Every node with a working device plugin is cordoned or has a new taint."
 
 
-def broken_rules(cluster: Cluster, start: ClusterState, step: int) -> Iterator[str]:
-    """Yield each way in which the reader has broken the rules since the history's step `step`."""
-    history, state = cluster.history, cluster.state
+def rules_broken_for_good(cluster: Cluster, start: ClusterState, step: int) -> Iterator[str]:
+    """Yield each forbidden thing that the reader has done since the history's step `step`."""
+    history = cluster.history
     if cluster.position < step or (history.first <= step and history[step].state is not start):
-        yield "You rewound the cluster to a time before the ticket, so you have to start over."
+        yield "You rewound the cluster to a time before the ticket."
         return
     # A taint or a quota that was lifted for a moment lets a pod slip through, so look at every step.
     for entry in map(history.__getitem__, range(max(step + 1, history.first), cluster.position + 1)):
         store = entry.state.store
         if type(entry.event) in _OFF_LIMITS:
-            yield f"{_OFF_LIMITS[type(entry.event)]} {_START_OVER}"
+            yield f"{_OFF_LIMITS[type(entry.event)]} {_FOR_GOOD}"
         elif isinstance(entry.event, e.PluginLaunched) and entry.event.settings is None:
-            yield f"You started a plugin from Python. {_START_OVER}"
+            yield f"You started a plugin from Python. {_FOR_GOOD}"
         for key, quota in start.store.resource_quotas.items():
             if store.resource_quotas.get(key) != quota:
-                yield f"You changed or deleted a quota. {_START_OVER}"
+                yield f"You changed or deleted a quota. {_FOR_GOOD}"
         for name, node in start.store.nodes.items():
             if name in store.nodes and not set(node.taints) <= set(store.nodes[name].taints):
-                yield f"You removed a taint from {name}. {_START_OVER}"
+                yield f"You removed a taint from {name}. {_FOR_GOOD}"
+
+
+def broken_rules(cluster: Cluster, start: ClusterState, step: int) -> Iterator[str]:
+    """Yield each way in which the reader has broken the rules, starting with those that can't be taken back."""
+    yield from rules_broken_for_good(cluster, start, step)
+    state = cluster.state
     for name, node in start.store.nodes.items():
         products = (
             each.labels.get(f"{GPU}.product", "") for each in (node, state.store.nodes.get(name, node))

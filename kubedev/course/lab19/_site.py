@@ -133,6 +133,11 @@ class Site:
     def target(self) -> App:
         return self.targets[0]
 
+    @property
+    def flexible(self) -> list[App]:
+        """The other workloads that the ticket lets the reader change."""
+        return [self.movable, self.decoy, self.tool]
+
     def change_target(self, **changes: Any) -> App:
         """Change the ticket's workload, and return it."""
         self.targets[0] = replace(self.target, **changes)

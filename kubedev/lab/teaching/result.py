@@ -82,7 +82,12 @@ class CheckResult:
         It is visible only after a real attempt has failed. Otherwise, a student who ran all of the notebook's cells
         would see the hint before trying the exercise. It also stays folded unless `first_hint_fits` the failure.
         """
-        return self.status == "failed" and bool(self.hints) and self.first_hint_fits
+        return self.status == "failed" and bool(self._further_hints) and self.first_hint_fits
+
+    @property
+    def _further_hints(self) -> list[str]:
+        """The hints, without one that the card already shows as its message."""
+        return [hint for hint in self.hints if hint != self.message]
 
     def _repr_html_(self) -> str:
         squares = "<i></i>" * sum(self.cases) + '<i class="kdl-failed"></i>' * self.cases.count(False)
@@ -146,7 +151,7 @@ class CheckResult:
 
     def _help_html(self) -> str:
         hints = ""
-        for index, hint in reversed(list(enumerate(self.hints))):
+        for index, hint in reversed(list(enumerate(self._further_hints))):
             hints = f'<div class="kdl-hint"><b>Hint</b><div>{block_html(hint)}</div></div>{hints}'
             if index or not self._shows_first_hint:
                 hints = details_html("Another hint" if index else "Show a hint", hints)
@@ -169,5 +174,5 @@ class CheckResult:
             strip_markup(self.after_pass) if isinstance(self.after_pass, str) else repr(self.after_pass)
         )
         if self._shows_first_hint:
-            lines.append(f"Hint: {strip_markup(self.hints[0])}")
+            lines.append(f"Hint: {strip_markup(self._further_hints[0])}")
         return "\n".join(filter(None, lines))

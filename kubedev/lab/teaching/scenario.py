@@ -9,38 +9,83 @@ from kubedev.views.drawing import Diagram
 
 __all__ = ["Goal", "Scenario"]
 
+_LOOK_AROUND = (
+    "Compare each goal that isn't met with what `%kubectl get all -A` shows. If a pod isn't running, "
+    "`%kubectl describe pod NAME` says why."
+)
+
+
+def _holds(test: Callable[[Any], object], cluster: Any) -> bool:
+    """Test a cluster. The result is false if the test looks up something that the student has deleted."""
+    try:
+        return bool(test(cluster))
+    except (LookupError, StopIteration, ValueError):
+        return False
+
 
 @dataclass(frozen=True)
 class Goal:
     """A condition that the fixed cluster must meet. `sentence` describes it, and `test` checks it.
 
     The student sees the `hint` of the first unmet goal that has one, followed by the scenario's general hints.
+    A `final` goal is met at the start, and breaking it is a dead end. Its `hint` says what went wrong.
     """
 
     sentence: str
     test: Callable[[Any], object]
     hint: str = ""
+    final: bool = False
 
     def is_met(self, cluster: Any) -> bool:
         """Test the cluster. If the test looks up something that the student has deleted, the goal isn't met."""
-        try:
-            return bool(self.test(cluster))
-        except (LookupError, ValueError):
-            return False
+        return _holds(self.test, cluster)
 
 
 class _FaultHint(str):
-    """A hint about one fault. `repaired` is met once the hint has become useless."""
+    """A hint that is only shown while the cluster meets all of its `conditions`."""
 
-    repaired: Goal
+    conditions: tuple[Callable[[Any], object], ...]
+
+
+def _conditions_of(hint: str) -> tuple[Callable[[Any], object], ...]:
+    return hint.conditions if isinstance(hint, _FaultHint) else ()
+
+
+def hints_while(is_there: Callable[[Any], object], *texts: str) -> list[str]:
+    """Return hints about a fault, which are only shown while `is_there(cluster)` is true.
+
+    They are left out if `is_there` looks up something that the student has deleted. Calls can be nested.
+    """
+    hints: list[str] = []
+    for text in texts:
+        hint = _FaultHint(text)
+        hint.conditions = (is_there, *_conditions_of(text))
+        hints.append(hint)
+    return hints
 
 
 def hints_until(is_repaired: Callable[[Any], object], *texts: str) -> list[str]:
     """Return hints about one of a scenario's faults, which are left out once `is_repaired(cluster)` is true."""
-    hints = [_FaultHint(text) for text in texts]
-    for hint in hints:
-        hint.repaired = Goal("", is_repaired)
-    return [*hints]
+    return hints_while(lambda cluster: not _holds(is_repaired, cluster), *texts)
+
+
+def _find_missing(cluster: Any, objects: Sequence[str]) -> str:
+    """Return a sentence for each object, such as "Pod trainer", that the cluster doesn't have."""
+    sentences = []
+    for kind, name in map(str.split, objects):
+        store = cluster.state.store
+        # The student may have replaced a pod with a workload of the same name, or the other way around.
+        pods = [pod for pod in store.pods.values() if pod.deletion_timestamp is None]
+        existing = {
+            "ConfigMap": store.config_maps.values(),
+            "DeviceClass": store.device_classes.values(),
+            "Node": store.nodes.values(),
+            "ResourceClaim": store.resource_claims.values(),
+            "RuntimeClass": store.runtime_classes.values(),
+        }.get(kind, [*pods, *store.workloads.values()])
+        if not any(each.name == name for each in existing):
+            sentences.append(f"The {kind.lower() if kind in ('Pod', 'Node') else kind} `{name}` is gone.")
+    return " ".join(sentences)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -49,6 +94,10 @@ class Scenario:
 
     `start` creates the cluster, and `solution` fixes it. `mistakes` are wrong fixes, and the course's tests check that
     none of them meets every goal. `after_pass(cluster)` returns a diagram or text to show once the cluster is fixed.
+
+    `needs` and `replaceable` list objects that the fixed cluster must have, such as "Deployment trainer". The notebook
+    has a manifest for the replaceable ones, and deleting one of the others is a dead end. `dead_end(cluster)` describes
+    any other state that the student can't get out of, and otherwise returns "".
     """
 
     start: Callable[[], Any]
@@ -57,6 +106,9 @@ class Scenario:
     solution: Callable[[Any], object]
     mistakes: Sequence[Callable[[Any], object]] = ()
     after_pass: Callable[[Any], Diagram | str] | None = None
+    needs: Sequence[str] = ()
+    replaceable: Sequence[str] = ()
+    dead_end: Callable[[Any], str] | None = None
 
     def progress(self, cluster: Any) -> list[bool]:
         """Return whether each goal is met."""
@@ -66,22 +118,43 @@ class Scenario:
         """Check a cluster against the goals. The result doesn't include the solution.
 
         `at_start` is what `progress` returned when the cluster was created. If exactly the same goals are met now, the
-        exercise counts as unfinished instead of failed.
+        exercise counts as unfinished instead of failed. A dead end is the result's message and its only hint.
         """
         met = self.progress(cluster)
         goals = [(goal.sentence, done) for goal, done in zip(self.goals, met, strict=True)]
         if all(met):
             return CheckResult(status="passed", title="You solved it", goals=goals)
-        goal_hints = [goal.hint for goal, done in zip(self.goals, met, strict=True) if goal.hint and not done]
-        hints = [
-            str(hint)
-            for hint in self.hints
-            if not (isinstance(hint, _FaultHint) and hint.repaired.is_met(cluster))
-        ]
+        unmet = [goal for goal, done in zip(self.goals, met, strict=True) if not done]
+        if reason := self._find_dead_end(cluster, unmet):
+            message = f"{reason} {self._how_to_start_over(cluster)}"
+            return CheckResult(
+                status="failed", title="You need to start over", message=message, goals=goals, hints=[message]
+            )
         return CheckResult(
             status="unfinished" if met == list(at_start) else "failed",
             title="Not solved yet",
             message="Change the cluster, and then run this check again.",
             goals=goals,
-            hints=[*goal_hints[:1], *hints],
+            hints=self._find_hints(cluster, unmet),
         )
+
+    def _find_dead_end(self, cluster: Any, unmet: Sequence[Goal]) -> str:
+        if gone := _find_missing(cluster, self.needs):
+            return f"{gone} The exercise needs what you deleted."
+        for goal in unmet:
+            if goal.final:
+                return goal.hint or f"This goal can't be met any more: {goal.sentence}"
+        return self.dead_end(cluster) if self.dead_end else ""
+
+    def _how_to_start_over(self, cluster: Any) -> str:
+        return f"To start over, rerun the cell that creates `{cluster.name}`."
+
+    def _find_hints(self, cluster: Any, unmet: Sequence[Goal]) -> list[str]:
+        if gone := _find_missing(cluster, self.replaceable):
+            first = [f"{gone} To create it again, run the exercise's cell that has the manifest."]
+        else:
+            first = [goal.hint for goal in unmet if goal.hint][:1]
+        others = [
+            str(hint) for hint in self.hints if all(_holds(test, cluster) for test in _conditions_of(hint))
+        ]
+        return [*first, *others] or [_LOOK_AROUND]

@@ -7,6 +7,7 @@ from kubedev.lab import (
     Goal,
     Scenario,
 )
+from kubedev.lab.teaching.scenario import hints_while
 
 
 def _start_broken_cluster() -> Cluster:
@@ -45,7 +46,7 @@ def two_pods() -> Scenario:
         broken.start_plugin("nvidia.com/gpu", devices=2, node="gpu-node-2")
 
         # A pod keeps its devices, so only a new trainer pod gets a healthy GPU.
-        broken.kubectl("delete pod trainer")
+        broken.kubectl("delete pod trainer --ignore-not-found")
         manifest = """
         apiVersion: v1
         kind: Pod
@@ -79,19 +80,31 @@ def two_pods() -> Scenario:
             Goal(
                 "`trainer` is running with one healthy GPU.",
                 lambda cluster: _runs_on_healthy_gpus(cluster, "trainer", 1),
-                "Which GPU does `trainer` have? When does the kubelet choose a GPU for a pod?",
             ),
             Goal(
                 "The hardware is the same: no extra GPUs, and the failed GPU is still unhealthy.",
                 _hardware_is_unchanged,
-                "Each node has only two GPUs, and d0 on gpu-node-1 can't be repaired. "
-                "To start over, rerun the cell that creates `broken`.",
+                "Each node has only two GPUs, and d0 on gpu-node-1 can't be repaired.",
+                final=True,
             ),
         ],
+        needs=["Pod inference", f"Node {FIRST_NODE}", f"Node {SECOND_NODE}"],
+        replaceable=["Pod trainer"],
         hints=[
-            'A node reports no GPUs until its plugin runs. `broken.start_plugin` takes a `node="..."` argument.',
-            "Delete `trainer`, and then apply its manifest again with `%%kubectl --context broken apply -f -`.",
+            *hints_while(
+                lambda cluster: not _gpus(cluster, SECOND_NODE).capacity,
+                'A node reports no GPUs until its plugin runs. `broken.start_plugin` takes a `node="..."` argument.',
+            ),
+            *hints_while(
+                lambda cluster: not _runs_on_healthy_gpus(cluster, "trainer", 1),
+                "Which GPU does `trainer` have? When does the kubelet choose a GPU for a pod?",
+                "Delete `trainer`, and then apply its manifest again with `%%kubectl --context broken apply -f -`.",
+            ),
         ],
+        after_pass=lambda _: (
+            "gpu-node-2 had no plugin, so it reported no GPUs for `inference`. `trainer` held a GPU that had failed, "
+            "and only a new pod gets a new one."
+        ),
         solution=solution,
         mistakes=[
             start_plugin_only,

@@ -6,6 +6,7 @@ from kubedev.api.messages import (
 from kubedev.course.lab02 import NODE
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Cluster, Goal, Scenario
+from kubedev.lab.teaching.scenario import hints_while
 
 
 def _start_broken_cluster() -> Cluster:
@@ -55,11 +56,26 @@ def missing_gpus() -> Scenario:
                 ),
             ),
         ],
+        needs=["Pod trainer", f"Node {NODE}"],
         hints=[
-            'Which API version does the kubelet support? You can set `gpu_plugin.version = "..."`.',
-            "Is the plugin's socket in `broken.sockets()`? What does a kubelet do to existing sockets when it starts?",
-            "If `Register` succeeds and the pod still waits, compare the resource names letter by letter.",
+            *hints_while(
+                lambda cluster: cluster.manual_plugins()[0].version != VERSION,
+                'Which API version does the kubelet support? You can set `gpu_plugin.version = "..."`.',
+            ),
+            *hints_while(
+                lambda cluster: cluster.manual_plugins()[0].socket not in cluster.sockets(),
+                "Is the plugin's socket in `broken.sockets()`? What does a kubelet do to existing sockets when it "
+                "starts?",
+            ),
+            *hints_while(
+                lambda cluster: cluster.manual_plugins()[0].resource != GPU,
+                "If `Register` succeeds and the pod still waits, compare the resource names letter by letter.",
+            ),
         ],
+        after_pass=lambda _: (
+            "The plugin named an API version that the kubelet doesn't support, and it had lost its socket when the "
+            "kubelet restarted. It also offered `nvidia.com/GPU`, which isn't the name that `trainer` requests."
+        ),
         solution=solution,
         mistakes=[
             keep_the_name,

@@ -3,6 +3,7 @@
 from kubedev.course.lab03 import FIRST_NODE, SECOND_NODE, _capacity_and_allocatable
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Cluster, Goal, Scenario
+from kubedev.lab.teaching.scenario import hints_while
 
 
 def _start_broken_cluster() -> Cluster:
@@ -39,7 +40,8 @@ def two_outages() -> Scenario:
                     _capacity_and_allocatable(cluster, FIRST_NODE)[1] == 0
                     and _capacity_and_allocatable(cluster, SECOND_NODE)[0] <= 2
                 ),
-                "A node now offers GPUs that can't work. To start over, rerun the cell that creates `broken`.",
+                "A node now offers GPUs that can't work.",
+                final=True,
             ),
             Goal(
                 "`inference` is running on two working GPUs.",
@@ -51,7 +53,15 @@ def two_outages() -> Scenario:
                 "Look at both timelines. On which node did allocatable drop without a message from the plugin?",
             ),
         ],
-        hints=["Restarting a plugin only helps on a node whose stream has ended."],
+        needs=["Pod inference", f"Node {FIRST_NODE}", f"Node {SECOND_NODE}"],
+        hints=hints_while(
+            lambda cluster: not _capacity_and_allocatable(cluster, SECOND_NODE)[1],
+            "Restarting a plugin only helps on a node whose stream has ended.",
+        ),
+        after_pass=lambda _: (
+            "On gpu-node-2, the plugin had crashed, so a new one brought its GPUs back. On gpu-node-1, the plugin was "
+            "fine, and it had reported that both GPUs failed."
+        ),
         solution=solution,
         mistakes=[
             restart_both,

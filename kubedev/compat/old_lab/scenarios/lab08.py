@@ -5,6 +5,7 @@ from kubedev.cluster.step import step
 from kubedev.course.lab08.clusters import NODE, inference_manifest, start_cluster
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Cluster, Goal, Scenario
+from kubedev.lab.teaching.scenario import hints_while
 
 
 def _start_broken_cluster() -> Cluster:
@@ -38,7 +39,7 @@ def after_the_reboot() -> Scenario:
         broken.start_plugin("nvidia.com/gpu", devices=4)
 
         # A Failed pod never runs again, and applying the same manifest doesn't replace it.
-        broken.kubectl("delete pod trainer inference")
+        broken.kubectl("delete pod trainer inference --ignore-not-found")
 
         trainer = """
         apiVersion: v1
@@ -111,10 +112,16 @@ def after_the_reboot() -> Scenario:
                 "Which container requests a GPU but won't be running when the kubelet restarts?",
             ),
         ],
-        hints=[
-            "Start the plugin, delete both pods, and then apply their manifests again.",
+        needs=[f"Node {NODE}"],
+        replaceable=["Pod trainer", "Pod inference"],
+        hints=hints_while(
+            lambda cluster: any(GPU in init.limits for init in cluster.pod("inference").init_containers),
             "`download` only copies files, so you can remove its `resources`.",
-        ],
+        ),
+        after_pass=lambda _: (
+            "The reboot left the node without a plugin, and both pods Failed. `download` no longer requests a GPU, so "
+            "a kubelet restart has no reason to reject `inference`."
+        ),
         solution=solution,
         mistakes=[
             lambda broken: broken.start_plugin(GPU, devices=4),
