@@ -73,7 +73,9 @@ class DiagnosisCard:
             labels = ""
             for key, label in choices.items():
                 text = f"<b>{label}</b><br>{BROKEN_LINKS[key]}" if name == "link" else escape(label)
-                state = " checked" * (self._chosen.get(name) == key) + " disabled" * (not live)
+                state = " checked" if self._chosen.get(name) == key else ""
+                if not live:
+                    state += " disabled"
                 labels += (
                     f'<label><input type="radio" name="{name}" data-control="{name}" value="{key}"{state}>'
                     f"<span>{text}</span></label>"

@@ -8,7 +8,8 @@ from dataclasses import replace
 import pytest
 
 from kubedev.course import lab_numbers, load_lesson
-from kubedev.lab import Goal, KubectlError, Scenario
+from kubedev.kubectl import KubectlError
+from kubedev.lab import Goal, Scenario
 
 SEED = int(os.environ.get("KUBEDEV_SEED", "0"))
 SCENARIOS = [
