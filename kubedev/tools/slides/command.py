@@ -304,7 +304,7 @@ def _write_outputs(
     else:
         html = slides_html(sources[0].notebook, *runs[0], sources[0].options, talks[0].warnings.append)
     yield _describe_file(_write_deck(file, html))
-    if not slides and not args.full:
+    if not slides and not args.full and len(args.labs) == 1:
         yield f"{_escaped(file.stem)}  {_layout_hint(runs[0][0])}"
     for source, talk in zip(sources, talks, strict=True):
         yield from (_warning(source.notebook.stem, warning) for warning in talk.warnings)
