@@ -70,7 +70,7 @@ def _is_down(site: Site) -> tuple[str, str]:
 _WHICH_NODE = "Has the scheduler found a node for every pod? If not, what reason does it give for each node?"
 _WHAT_IT_SAID = "Did the container ever start? If it did, what did the program say before it exited?"
 _READ_NODES = (
-    "`describe pod` says `Insufficient nvidia.com/gpu`, so compare what each node offers with what its pods request:"
+    "If `describe pod` says `Insufficient nvidia.com/gpu`, compare what each node offers with what its pods request:"
     "\n\n```\n%kubectl describe nodes | grep -E '^Name:|^Taints:|^Capacity|^Allocat|nvidia.com/gpu(.shared)?[: ]'\n```"
 )
 _READ_PLUGIN = (
