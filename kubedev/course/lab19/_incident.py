@@ -322,9 +322,8 @@ class Incident:
 
         needs = [PLUGIN_DAEMON_SET]
         if any(fault.broken == "plugin" for fault in self.faults):
-            needs.append(
-                f"ConfigMap {PLUGIN}"
-            )  # The repair restarts the plugin, which can't start without it.
+            # The repair restarts the plugin, which can't start without its ConfigMap.
+            needs.append(f"ConfigMap {PLUGIN}")
         return _IncidentScenario(
             incident=self,
             start=self.start,
