@@ -75,10 +75,13 @@ def _device_notes(obj: DeviceClass | ResourceClaim | ResourceClaimTemplate, stor
     published = set(_published_properties(store)) if used else set()
     drivers = sorted({one.driver for one in store.resource_slices.values()})
     if classes and not drivers:
-        yield f"{subject} can't get a device yet, because no driver publishes any. Call cluster.start_driver()."
+        yield (
+            f"{subject} can't get a device yet, because no driver publishes any in this kubedev cluster. "
+            "Call cluster.start_driver()."
+        )
     elif absent := sorted({name for tree in trees for name in compared_drivers(tree)}.difference(drivers)):
         yield (
-            f"{subject} names the driver {listed(absent, 3)}, which publishes no devices in this cluster. "
+            f"{subject} names the driver {listed(absent, 3)}, which publishes no devices in this kubedev cluster. "
             "cluster.start_driver() names a driver after its resource, as in gpu.example.com for example.com/gpu."
         )
     # A made-up driver that was given its own attributes imitates no real one, so the simulation leaves nothing out.
