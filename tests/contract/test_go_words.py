@@ -97,7 +97,11 @@ def test_server_without_http2_gives_a_preface_error(directory: Path, greeting: b
 
 
 def test_killed_plugin_gives_eof_and_then_connection_refused(directory: Path) -> None:
-    """Both the open stream and a later call fail."""
+    """Both the open stream and a later call fail.
+
+    If the plugin dies before it has read the client's last acknowledgment, the kernel resets the connection instead of
+    closing it. No test can control that timing, so each of the two cases also has its own test with a raw peer.
+    """
     kubelet = Kubelet(GrpcTransport(str(directory)))
     plugin = PluginProcess(GPU, str(directory))
     plugin.start()
@@ -105,8 +109,9 @@ def test_killed_plugin_gives_eof_and_then_connection_refused(directory: Path) ->
     client = PluginClient(kubelet.socket("example.com-gpu.sock"))
     ended = start_watching(client)
     plugin.kill()
-    lost = RpcError("Unavailable", "error reading from server: EOF")
-    ended.has(str(lost))
+    causes = ("EOF", f"read unix @->{client.socket}: read: connection reset by peer")
+    _, end = ended.wait(lambda notes: len(notes) == 2)
+    assert end in [str(RpcError("Unavailable", f"error reading from server: {cause}")) for cause in causes]
     refused = unreachable(client.socket, "connection refused")
     assert allocate(client, "d0") == RpcError("Unavailable", refused)
     client.close()
