@@ -6,6 +6,7 @@ from itertools import pairwise
 from random import Random
 from typing import Any
 
+from kubedev.api._words import join_words
 from kubedev.api.names import MEMORY
 from kubedev.api.objects import Pod
 from kubedev.course._repairs import keeps_running
@@ -188,7 +189,7 @@ def _survives_the_night(cluster: Cluster) -> bool:
 
 
 def _explain_survival(cluster: Cluster) -> str:
-    evicted = " and ".join(f"`{name}`" for name in _replay_the_night(cluster))
+    evicted = join_words([f"`{name}`" for name in _replay_the_night(cluster)])
     return (
         "`trainer` was further over its request than any other pod of its priority, so the kubelet evicted it first. "
         "Now it's no longer first in line, but that doesn't give the node any more memory. The price is that the "
@@ -230,10 +231,7 @@ def next_night() -> Scenario:
         start=lambda: start_node(PODS, name="tonight"),
         goals=[
             keeps_running("The other four pods are still running.", NEIGHBORS),
-            Goal(
-                "`trainer` is running with a GPU.",
-                _has_gpu,
-            ),
+            Goal("`trainer` is running with a GPU.", _has_gpu),
             Goal(
                 f"`trainer` is allowed to use {PEAK_USAGE} GiB.",
                 _limit_allows_peak,

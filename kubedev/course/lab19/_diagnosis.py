@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 
 from kubedev.api.objects import Pod
 from kubedev.course._gpu_apps import PLUGIN
+from kubedev.course._repairs import is_ready
 from kubedev.course.lab19._evidence import Clue, Evidence
 from kubedev.course.lab19._faults import Fault
 from kubedev.course.lab19._site import App, Site
@@ -59,7 +60,7 @@ def find_stuck_pod(cluster: Cluster, app: App) -> tuple[str, Pod | None]:
             return "kubelet", pod
         if not pod.node_name:
             return "scheduler", pod
-        if not any(each.type == "Ready" and each.status == "True" for each in pod.conditions):
+        if not is_ready(pod):
             return "process", pod
     return "" if pods else "api", None
 

@@ -17,7 +17,7 @@ from kubedev.course.lab19._evidence import Evidence
 from kubedev.course.lab19._site import MINUTE, App, Site
 from kubedev.lab import Cluster, Goal, Scenario, progress_file
 from kubedev.lab.teaching.result import CheckResult
-from kubedev.lab.teaching.scenario import hints_while
+from kubedev.lab.teaching.scenario import hints_while, holds
 from kubedev.views.drawing import Canvas, Diagram
 
 SETTLE_SECONDS = 10 * MINUTE
@@ -97,7 +97,7 @@ class _IncidentScenario(Scenario):
             (f"{sentence} **{problem.replace('`', '')}**" if problem else sentence, met)
             for (sentence, met), problem in zip(result.goals, problems, strict=True)
         ]
-        if self._find_dead_end(cluster, ()):
+        if result.hints == [result.message]:  # a dead end
             return replace(result, goals=goals)
         status = "failed" if self.incident.was_changed(cluster) else result.status
         message = f"{result.message} {self.incident.start_over}"
@@ -186,10 +186,10 @@ class Incident:
             ),
         ]
 
-    def _find_stopped(self, cluster: Cluster, *also: App) -> str:
-        """Say which pod was stopped although the ticket doesn't allow that, or although it belongs to `also`."""
+    def _find_stopped(self, cluster: Cluster, *protected: App) -> str:
+        """Say which pod was stopped against the ticket's rules. The `protected` apps lose their exemption."""
         site = self.site
-        exempt = [app for app in (*site.targets, *site.flexible, *site.old_jobs) if app not in also]
+        exempt = [app for app in (*site.targets, *site.flexible, *site.old_jobs) if app not in protected]
         return promises.disturbed(cluster, self._shifts[cluster].start, exempt)
 
     def _find_disturbance(self, cluster: Cluster) -> str:
@@ -298,7 +298,7 @@ class Incident:
         """Return 1 if there are two faults and the first one is gone, and otherwise 0."""
         if len(self.faults) == 1 or cluster.closed:
             return 0
-        return int(not Goal("", self.faults[0].is_there).is_met(cluster))
+        return int(not holds(self.faults[0].is_there, cluster))
 
     def _hints_about(self, index: int) -> list[str]:
         """Return a fault's hints, which are shown while it's the first one that is left."""

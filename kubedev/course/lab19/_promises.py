@@ -147,8 +147,8 @@ def deleted(cluster: Cluster, apps: Iterable[App]) -> str:
     for app in apps:
         if _find(cluster.state, app)[0] is None:
             return (
-                f"You deleted `{app.name}`, and nothing will bring it back. Create it again with the same name. "
-                f"If you don't have its manifest, start over, and run `edit {app.kind.lower()} {app.name}` first."
+                f"You deleted `{app.name}`, and no controller recreates it. If you have its manifest, create it again "
+                f"with the same name. Otherwise, `edit {app.kind.lower()} {app.name}` shows it in a fresh cluster."
             )
     return ""
 

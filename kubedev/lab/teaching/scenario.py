@@ -15,7 +15,7 @@ _LOOK_AROUND = (
 )
 
 
-def _holds(test: Callable[[Any], object], cluster: Any) -> bool:
+def holds(test: Callable[[Any], object], cluster: Any) -> bool:
     """Test a cluster. The result is false if the test looks up something that the student has deleted."""
     try:
         return bool(test(cluster))
@@ -38,7 +38,7 @@ class Goal:
 
     def is_met(self, cluster: Any) -> bool:
         """Test the cluster. If the test looks up something that the student has deleted, the goal isn't met."""
-        return _holds(self.test, cluster)
+        return holds(self.test, cluster)
 
 
 class _FaultHint(str):
@@ -66,7 +66,7 @@ def hints_while(is_there: Callable[[Any], object], *texts: str) -> list[str]:
 
 def hints_until(is_repaired: Callable[[Any], object], *texts: str) -> list[str]:
     """Return hints about one of a scenario's faults, which are left out once `is_repaired(cluster)` is true."""
-    return hints_while(lambda cluster: not _holds(is_repaired, cluster), *texts)
+    return hints_while(lambda cluster: not holds(is_repaired, cluster), *texts)
 
 
 def _find_missing(cluster: Any, objects: Sequence[str]) -> str:
@@ -140,7 +140,7 @@ class Scenario:
 
     def _find_dead_end(self, cluster: Any, unmet: Sequence[Goal]) -> str:
         if gone := _find_missing(cluster, self.needs):
-            return f"{gone} The exercise needs what you deleted."
+            return gone
         for goal in unmet:
             if goal.final:
                 return goal.hint or f"This goal can't be met any more: {goal.sentence}"
@@ -155,6 +155,6 @@ class Scenario:
         else:
             first = [goal.hint for goal in unmet if goal.hint][:1]
         others = [
-            str(hint) for hint in self.hints if all(_holds(test, cluster) for test in _conditions_of(hint))
+            str(hint) for hint in self.hints if all(holds(test, cluster) for test in _conditions_of(hint))
         ]
         return [*first, *others] or [_LOOK_AROUND]

@@ -65,7 +65,8 @@ def test_the_solution_is_explained_and_leaves_no_hint(number, name):
             start=scenario.start, solution=scenario.solution, goals=[NEVER], hints=scenario.hints
         )
         assert not set(probe.grade(cluster, []).hints) & set(scenario.hints)
-        assert replace(probe, needs=scenario.needs).grade(cluster, []).title == probe.grade(cluster, []).title
+        # The solution keeps every object whose deletion counts as a dead end.
+        assert not says_to_start_over(replace(probe, needs=scenario.needs).grade(cluster, []))
     for mistake in scenario.mistakes:
         with scenario.start() as cluster:
             mistake(cluster)
