@@ -52,6 +52,7 @@ MEANINGS: Mapping[str, Meaning] = {
             "readiness.k8s.io/* readiness.gke.io/* nidhogg.uswitch.com/*": (
                 "the node is starting, and a component that it needs isn't ready yet"
             ),
+            "node.kubernetes.io/unschedulable": "the node is cordoned, or was until a moment ago",
             "node.gke.io/balloon-pod-resize": "GKE is resizing the node",
         },
         LEAVING: {
@@ -69,17 +70,20 @@ MEANINGS: Mapping[str, Meaning] = {
 }
 """The meaning of each taint key. `*` matches any text. `anonymize/public_names.py` must keep all these words."""
 GUESSES: Mapping[str, Meaning] = {
-    r"(drain|terminat|interrupt|shut ?down|decommission|delet|remov|retir|evacuat|evict)(?![ai]ble)": Meaning(
-        "the node is about to stop, judging by those words", LEAVING
+    "drain|terminat|interrupt|shut ?down|decommission|delet|remov|retir|evacuat|evict": Meaning(
+        "the node is about to stop", LEAVING
     ),
     r"(not |un)(ready|healthy|reachable|schedulable|available|initiali[sz]ed)|notready|(ready|healthy) false"
-    r"|start ?up|out of|reboot|remediat|upgrad|for update|in ?progress|maintenance|quarantin|cordon|repair|replac"
-    r"|fault|error|broken|degraded|problem|xid|(fail|failed|failing|failure|fatal|bad|offline)\b": Meaning(
-        "the node can't run pods at the moment, judging by those words",
-        "Wait for the node, or add another one.",
+    r"|out of|reboot|remediat|upgrad|for update|in ?progress|maintenance|quarantin|cordon|repair|replac"
+    r"|fault|error|broken|degraded|problem|(xid|fail|failed|failing|failure|fatal|bad|offline)\b": Meaning(
+        "the node can't run pods at the moment", UNHEALTHY
     ),
 }
-"""The meaning of any other taint, by a regular expression for the start of a word in its name and value."""
+"""The likely meaning of any other taint, by a regular expression for the start of a word in its name and value."""
+NOT_A_STATE = r"(?!\w*([ai]ble|ability| tolerant)\b)"
+"""Rules out words such as `interruptible` and `fault-tolerant`, which say what may happen and not what has happened."""
+OUT_OF_SERVICE = re.compile("quarantined?|broken|faulty|unhealthy|unschedulable|draining")
+"""The only group names that report a fault. A team or a pool can have any other name, such as `repair`."""
 RESERVATION = re.compile(
     r"((nvidia|amd)\.com/gpu|google\.com/tpu|aws\.amazon\.com/neuron|gpu|cloud\.google\.com/gke-(spot|preemptible))"
     r"=(true|present|)|sku=gpu|kubernetes\.azure\.com/scalesetpriority=spot"
@@ -92,18 +96,24 @@ def words_in(name: str) -> str:
     return " ".join(re.findall("[A-Z]?[a-z]+|[A-Z]+(?![a-z])", name)).lower()
 
 
-@lru_cache(maxsize=256)
-def meaning_of(taint: Taint) -> Meaning | None:
-    """Return what a taint says about its node's state, or None if it doesn't seem to be about that."""
-    if GROUPING_KEY.fullmatch(taint.key) and " " in words_in(taint.value):
-        return None  # One word of a longer name, as in `team=error-analysis`, says too little.
-    known = (meaning for pattern, meaning in MEANINGS.items() if fnmatchcase(taint.key, pattern))
-    return next(known, None) or _guess_meaning(taint)
+def _known_meaning(key: str) -> Meaning | None:
+    return next((meaning for pattern, meaning in MEANINGS.items() if fnmatchcase(key, pattern)), None)
 
 
 def _guess_meaning(taint: Taint) -> Meaning | None:
     words = words_in(f"{taint.key.rpartition('/')[2]}={taint.value}")
-    return next((one for pattern, one in GUESSES.items() if re.search(rf"\b({pattern})", words)), None)
+    return next(
+        (one for stems, one in GUESSES.items() if re.search(rf"\b({stems}){NOT_A_STATE}", words)), None
+    )
+
+
+@lru_cache(maxsize=256)
+def meaning_of(taint: Taint) -> Meaning | None:
+    """Return what a taint says about its node's state, or None if it doesn't seem to be about that."""
+    is_group = GROUPING_KEY.fullmatch(taint.key.rpartition("/")[2].lower())
+    if is_group and not OUT_OF_SERVICE.fullmatch(taint.value.lower()):
+        return _known_meaning(taint.key)
+    return _known_meaning(taint.key) or _guess_meaning(taint)
 
 
 def is_reservation(taint: Taint) -> bool:
@@ -124,7 +134,13 @@ def describe_lifecycle_taints(node: Node) -> Iterator[str]:
         is_cordon = node.unschedulable and taint.key == UNSCHEDULABLE_TAINT.key
         if is_cordon or not (meaning := meaning_of(taint)):
             continue
-        if taint.effect in DO_NOT_SCHEDULE_EFFECTS:
-            yield f"On node {node.name}, {format_taint(taint)} means that {meaning.text}. {meaning.advice}"
+        name = format_taint(taint)
+        if taint.effect not in DO_NOT_SCHEDULE_EFFECTS:
+            yield f"Node {node.name} has the taint {name}, which discourages new pods but allows them."
+        elif _known_meaning(taint.key):
+            yield f"On node {node.name}, {name} means that {meaning.text}. {meaning.advice}"
         else:
-            yield f"Node {node.name} has the taint {format_taint(taint)}, which discourages new pods but allows them."
+            yield (
+                f"kubedev doesn't know the taint {name} on node {node.name}, but its words suggest that "
+                f"{meaning.text}. Find out what it's for before you run pods there."
+            )

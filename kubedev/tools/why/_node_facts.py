@@ -14,8 +14,8 @@ from kubedev.tools.why.wording import abbreviate, format_taint
 
 MAX_CONDITIONS = 3
 GOOD_IF_TRUE = re.compile(
-    r"(?<!not )(?<!non )\b(ready|healthy?|available|reachable|ok|up|active|passed|valid|validated|loaded|installed"
-    r"|registered|voter)$"
+    r"(?<!not )(?<!non )\b(ready for .*|ready|healthy?|available|reachable|schedulable|ok|up|online|active|running"
+    r"|working|connected|passed|valid|validated|loaded|installed|initialized|registered|voter)$"
 )
 """Matches a condition type such as `AcceleratedHardwareReady`. Most others name a problem, as `DiskPressure` does."""
 WORK = re.compile(
@@ -41,8 +41,8 @@ def describe_conditions(node: Node) -> Iterator[str]:
     abnormal = list(filter(is_abnormal, node.conditions))
     for one in abnormal[:MAX_CONDITIONS]:
         reason = f" ({one.reason})" if one.reason else ""
-        message = f': "{one.message.strip()}"' if one.message else ""
-        yield f"Node {node.name} has the condition {one.type}={one.status}{reason}{message}."
+        ending = f': "{one.message.strip()}"' if one.message else "."
+        yield f"Node {node.name} has the condition {one.type}={one.status}{reason}{ending}"
     if others := [f"{one.type}={one.status}" for one in abnormal[MAX_CONDITIONS:]]:
         yield f"Node {node.name} also has {abbreviate(others, 8)}."
 

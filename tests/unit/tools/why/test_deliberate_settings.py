@@ -99,7 +99,13 @@ def test_the_only_node_may_run_workloads_next_to_the_control_plane(why):
         (taint("dedicated", "failover"), True),
         (taint("kubernetes.azure.com/scalesetpriority", "spot"), True),
         (taint(GPU, "ecc"), False),
+        (taint("tenant", "startup"), True),
         (taint("team", "error-analysis"), False),
+        (taint("team", "repair"), False),
+        (taint("example.com/project", "reboot"), False),
+        (taint("example.com/customer", "startup"), False),
+        (taint("example.com/fault-tolerant", "true"), False),
+        (taint("example.com/replaceable", "true"), False),
         (taint("startup.example.com/dedicated"), False),
         (taint("example.com/interruptible", "true"), False),
     ],
@@ -107,6 +113,19 @@ def test_the_only_node_may_run_workloads_next_to_the_control_plane(why):
 def test_the_reader_is_asked_to_find_out_what_an_unknown_taint_is_for(why, blocking, is_known):
     (report,) = why(node("n1", {GPU: 1}, taints=[blocking]), asker(GPU))["pods"]
     assert ("find out" in fix(report, "toleration")["moves"][0]["what"].lower()) != is_known
+
+
+@pytest.mark.parametrize(
+    ("key", "is_guess"),
+    [
+        ("example.com/draining", True),
+        ("karpenter.sh/disrupted", False),
+        ("node.kubernetes.io/unschedulable", False),
+    ],
+)
+def test_a_guess_about_a_taint_is_worded_as_one(why, key, is_guess):
+    details = why(node("n1", {GPU: 1}, taints=[taint(key)]), asker(GPU))["pods"][0]["groups"][0]["details"]
+    assert (mentions(details, key, "suggest"), mentions(details, key, "means")) == (is_guess, not is_guess)
 
 
 def test_a_toleration_does_not_cover_a_fault_with_the_same_key(why):
@@ -124,6 +143,10 @@ def test_a_toleration_does_not_cover_a_fault_with_the_same_key(why):
         ("GpuXidError", "True", True),
         ("AcceleratedHardwareReady", "False", True),
         ("GPUNotHealthy", "True", True),
+        ("DriverRunning", "False", True),
+        ("ReadyForWorkloads", "False", True),
+        ("ReadyForWorkloads", "True", False),
+        ("NotReadyForWorkloads", "True", True),
         ("NetworkUnavailable", "False", False),
         ("KernelReady", "True", False),
     ],
