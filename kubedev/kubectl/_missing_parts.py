@@ -43,7 +43,7 @@ def _workload_notes(workload: Workload, state: ClusterState, profiles: Sequence[
         try:
             admit_pod(default_pod(pod, state.gates), state.store.admission_policies, complete=True)
         except AdmissionError as error:
-            yield f"{subject} can't be created, because the API server rejects them: {error}"
+            yield f"{subject} can't be created, because kubedev's API server rejects them: {error}"
     yield from scheduler_notes(subject, pod, profiles)
 
 
@@ -51,8 +51,8 @@ def scheduler_notes(subject: str, pod: Pod, profiles: Sequence[str]) -> Iterator
     """Yield a note if an unbound pod's schedulerName matches no profile."""
     if not pod.node_name and pod.scheduler_name not in profiles:
         yield (
-            f"{subject} will stay Pending, because no scheduler is named {pod.scheduler_name}. Set schedulerName "
-            f"to one that exists ({', '.join(profiles)}), or add a profile with that name."
+            f"{subject} will stay Pending, because this kubedev cluster has no scheduler named {pod.scheduler_name}. "
+            f"Set schedulerName to one that exists ({', '.join(profiles)}), or add a profile with that name."
         )
 
 
@@ -69,7 +69,7 @@ def _device_notes(obj: DeviceClass | ResourceClaim | ResourceClaimTemplate, stor
     for name in dict.fromkeys(name for name in classes if name not in store.device_classes):
         yield (
             f"{subject} uses the DeviceClass {name}, which this cluster doesn't have, so its pods will stay Pending. "
-            "A real driver is installed with its classes, but kubedev's isn't. Apply a DeviceClass with that name."
+            "A real driver comes with its classes, but kubedev's doesn't. Apply a DeviceClass with that name."
         )
     used += [one for tree in trees for one in device_properties(tree)]
     published = set(_published_properties(store)) if used else set()

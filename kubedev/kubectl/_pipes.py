@@ -73,7 +73,7 @@ def build_pipe(stages: Sequence[Sequence[str]], changes_cluster: bool = False) -
                 text = one_filter(text)
         except TooSlowError:
             if changes_cluster:
-                return f"Warning: This is the whole output, because grep's pattern could take too long.\n{output}"
+                return f"Warning: kubedev shows the whole output, because grep could take too long.\n{output}"
             raise KubectlError(
                 "grep: this pattern could take too long on this much output",
                 "Use fewer *, + and {}, or first narrow the output down with another grep.",

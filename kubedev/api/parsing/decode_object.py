@@ -222,7 +222,7 @@ def assumption_notes(values: Values, gates: Collection[str]) -> Iterator[str]:
     if values["kind"] == "StatefulSet":
         for claim in Fields.of(values).child("spec").children("volumeClaimTemplates"):
             if not name_of(claim.values):
-                yield f"{subject} needs a name in {claim.path}.metadata, or a real cluster can't create its pods"
+                yield f"{subject} needs a name in {claim.path}.metadata. Without one, its pods only exist in kubedev"
     if values["kind"] == "ResourceQuota":
         yield from quota_notes(ResourceQuota.parse(values))
 

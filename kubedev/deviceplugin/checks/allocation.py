@@ -161,9 +161,8 @@ def _check_response_count(observed: Observations) -> Finding:
         requested, returned = len(request.container_requests), len(answer.container_responses)
         if requested == returned:
             continue
-        containers = "containers" if requested > 1 else "container"
-        responses = format_count(returned, "response")
-        text = f"{_describe_call(call_result)} for {requested} {containers} returned {responses}"
+        containers, responses = format_count(requested, "container"), format_count(returned, "response")
+        text = f"{_describe_call(call_result)} for {containers} returned {responses}"
         if requested > 1:  # A real kubelet asks for one container at a time.
             finding = finding or warning(text)
         elif not returned:

@@ -103,7 +103,7 @@ def patch(client: Client, arguments: Arguments, stdin: str) -> str:
     output += "".join(f"Warning: {text}\n" for text in duplicate_key_warnings("The patch", duplicates))
     for (before, after), is_changed in zip(changes, changed, strict=True):
         if before.get("status") != after.get("status"):
-            output += f"Warning: Only the cluster can change the status of {object_name(before)}.\n"
+            output += f"Warning: kubedev ignores changes to the status of {object_name(before)}.\n"
         output += f"{object_name(before)} patched{'' if is_changed else ' (no change)'}\n"
     return output
 

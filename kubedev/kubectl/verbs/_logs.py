@@ -13,9 +13,7 @@ from kubedev.kubectl.resources import BY_KIND, find_resource
 from kubedev.kubectl.selection import select
 from kubedev.kubectl.verbs import containers
 
-NOT_FOLLOWING = (
-    "Warning: This is the log so far, because the simulated clock stands still between commands.\n"
-)
+NOT_FOLLOWING = "Warning: This is the log so far, because kubedev's clock stands still between commands.\n"
 
 
 def logs(client: Client, arguments: Arguments, stdin: str) -> str:

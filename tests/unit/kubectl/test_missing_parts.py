@@ -63,6 +63,7 @@ def test_every_workload_gets_the_warnings_of_a_bare_pod_once(apply, controllers)
         for kind in ("Pod", *WORKLOADS):
             said = apply(cluster, with_pods(kind, kind.lower(), **fields))
             assert [said.count(word) for word in ("volcano", "kata", "robot", "fpga")] == [1] * 4, said
+            assert all("kubedev" in line for line in said.splitlines() if line.startswith("Warning")), said
 
 
 def test_a_change_is_warned_about_but_not_again_after_the_next_one():
