@@ -92,7 +92,8 @@ def deck_html(
     `folder`. `minutes` is the planned duration, for the timer in the speaker view. `warn` is told what can't be shown.
     """
     stacks = _stacks(notebook, _DeckInputs(pictures, folder, code, warn))
-    sections = "".join(f"<section>{''.join(stack)}</section>" for stack in stacks)
+    # Without a start index, reveal.js enters a stack at the slide where the presenter last left it.
+    sections = "".join(f'<section data-start-indexv="0">{"".join(stack)}</section>' for stack in stacks)
     return page_html(_title(notebook), sections, minutes, talk=False)
 
 
