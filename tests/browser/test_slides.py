@@ -163,6 +163,15 @@ def test_the_keys_select_a_slide_in_the_overview(chromium: Browser, six_slides: 
         assert slides.errors == []
 
 
+def test_no_slide_is_skipped_after_going_back_in_the_overview(chromium: Browser, six_slides: Path) -> None:
+    with window(chromium) as context:
+        slides = Slides(context, six_slides)
+        slides.press("End", "o", "ArrowLeft", "Enter")
+        later = list(range(slides.number + 1, 7))
+        assert later
+        assert slides.press(*["ArrowRight"] * len(later)) == later
+
+
 def test_the_overview_passes_over_a_diagrams_steps(chromium: Browser, deck: Path) -> None:
     with window(chromium) as context:
         slides = Slides(context, deck)
@@ -361,13 +370,15 @@ def test_each_section_of_a_plain_notebook_gets_a_slide_with_its_pictures(
     Image.new("RGB", size).save(tmp_path / "me.png")
     about = f"## About me\n\n{'![Sam](me.png) ' * count}\n\n- Runs our GPU fleet\n- Gets paged"
     document = notebook()
-    document.cells = [new_markdown_cell(text) for text in ("# Title", about, "## Agenda", "## Why")]
+    texts = "![Logo](me.png)\n\n# Title\n\nSubtitle", about, "![Plan](me.png)\n\n## Agenda", "## Why"
+    document.cells = [new_markdown_cell(text) for text in texts]
     (tmp_path / "deck.html").write_text(deck_html(document, {}, tmp_path), "utf-8")
     with window(chromium) as context:
         slides = Slides(context, tmp_path / "deck.html")
         slides.page.emulate_media(media="print")
         assert slides.count == 4
         assert slides.page.locator("section.page:has(img):has(li) h2").all_inner_texts() == ["About me"]
+        assert slides.page.locator(".section-name").count() == 0, "each slide already has its heading"
         assert slides.page.evaluate(ON_PAPER) == []
 
 

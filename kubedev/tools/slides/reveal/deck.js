@@ -106,11 +106,11 @@ function paginate(blocks) {
 }
 
 /**
- * Shrink a picture in Markdown so that it fits on a slide, if possible along with the text below it. Return whether it
- * fits. The caller still has to add it to the slide.
+ * Shrink a picture in Markdown so that it fits on a slide, if possible along with the text below it. If the picture opens
+ * the slide, as a logo does, that text may start with a heading. Return whether it fits, but don't add it to the slide.
  */
 function fitPhoto(block, queue, page) {
-  const end = queue.findIndex((next) => !next.matches(".prose") || hasHeading(next) || hasPhoto(next));
+  const end = queue.findIndex((next, index) => !next.matches(".prose") || hasPhoto(next) || (hasHeading(next) && (index > 0 || page.children.length > 0)));
   return [queue.slice(0, end < 0 ? undefined : end), []].some((text) => {
     page.append(block, ...text);
     for (const height of PHOTO_HEIGHTS) {
@@ -292,7 +292,7 @@ function splitPicture(block, scene, svg, availableHeight) {
 
 /** Add the section's name to a slide that has no heading. */
 function addSectionName(page, heading) {
-  if (!heading || page.matches(".full, .question-page, .card-page, .title") || isHeading(page.firstElementChild)) return;
+  if (!heading || page.contains(heading) || page.matches(".full, .question-page, .card-page") || isHeading(page.firstElementChild)) return;
   const bold = createElement("b", "", ...heading.cloneNode(true).childNodes);
   page.prepend(createElement("p", "section-name", bold));
 }
