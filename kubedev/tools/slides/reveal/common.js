@@ -5,7 +5,7 @@ const DIAGRAM_MARGIN = 10; // the margin above and below a diagram
 const LOG_AXIS_FONT = { size: 34 }; // larger than other labels, because exponents are drawn at 70% of this size
 // Charts are drawn for a light background, and a CSS filter inverts them in dark mode.
 const CHART_TEXT_COLOR = "#1b1f24";
-const CHART_GRID = { gridcolor: "#ccd2da", zerolinecolor: "#98a4b3" }; // plotly's own are white, for a gray background
+const CHART_GRID = { gridcolor: "#ccd2da", zerolinecolor: "#98a4b3" }; // Plotly's own white lines would be invisible on a slide
 
 const measuringArea = document.createElement("div"); // reveal.js hides its slides, so they are measured here
 measuringArea.className = "measuring-area";
@@ -38,7 +38,7 @@ function drawChart(block, height) {
     const axis = layout[name];
     const tickfont = axis?.type === "log" && !axis.ticktext ? LOG_AXIS_FONT : { size: 24 };
     const title = axis?.title && { title: { ...withLargeFont(axis.title), standoff: 14 } };
-    const colored = layout.plot_bgcolor ? { ...axis, ...CHART_GRID } : { ...CHART_GRID, ...axis }; // a slide drops that background
+    const colored = layout.plot_bgcolor ? { ...axis, ...CHART_GRID } : { ...CHART_GRID, ...axis }; // the chart's colors suit a background that we remove
     overrides[name] = { ...colored, automargin: true, tickangle: "auto", tickfont, ...title };
   }
   const container = createElement("div", "");
