@@ -39,8 +39,8 @@ def test_slide_types_map_to_sections_and_fragments() -> None:
         cell("code", "x = 1", "fragment"),
         cell("markdown", "## B", "slide"),
     )
-    assert html.count("<section><section>") == 2
-    assert html.count("<section>") == 2 + 3
+    assert len(re.findall("<section[^>]*><section>", html)) == 2
+    assert html.count("<section") == 2 + 3
     assert html.count("data-fragment") == 1
     assert "secret" not in html
     assert html.index("goes on") < html.index("below") < html.index("data-fragment") < html.index("B</h2>")
