@@ -65,8 +65,7 @@ def pods_of(cluster: Cluster, app: str | None = None) -> list[Pod]:
 
 def count_working(cluster: Cluster, app: str, gibibytes: int) -> int:
     """Count an app's pods that are using at least this much memory on a GPU that was allocated to them."""
-    uids = {
-        pod.uid for pod in pods_of(cluster, app) if any(gpu.allocated for gpu in cluster.gpus_of(pod.name))
-    }
+    pods = [pod for pod in pods_of(cluster, app) if pod.node_name in cluster.state.store.nodes]
+    uids = {pod.uid for pod in pods if any(gpu.allocated for gpu in cluster.gpus_of(pod.name))}
     containers = [each for each in cluster.state.containers.values() if each.pod_uid in uids]
     return len({each.pod_uid for each in containers if each.gpu and each.gpu.memory >= gibibytes * 1024})

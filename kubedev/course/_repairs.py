@@ -8,6 +8,7 @@ from kubedev.api.selectors import Taint
 from kubedev.cluster.controllers._workloads.manifests import template_of
 from kubedev.cluster.controllers._workloads.queries import is_finished, pods_of_workload, progress_of
 from kubedev.cluster.state import ClusterState
+from kubedev.course._gpu_apps import offers_gpus
 from kubedev.lab import Cluster, Goal
 from kubedev.scheduler.plugins.taint_toleration import tolerates
 
@@ -35,6 +36,17 @@ def keeps_running(sentence: str, names: Iterable[str]) -> Goal:
         "A pod that had to keep running was stopped, and a new pod with the same name doesn't count.",
         final=True,
     )
+
+
+def warn_if_no_gpus(cluster: Cluster, *nodes: str) -> str:
+    """Return a paragraph for the end of a pass's explanation if one of these nodes offers no GPUs, or else ""."""
+    for node in nodes:
+        if node in cluster.state.store.nodes and not offers_gpus(cluster, node):
+            return (
+                f"\n\nBut `{node}` offers no GPUs right now, so check its plugin. Its running pods keep their GPUs, "
+                "but a replacement wouldn't get any there."
+            )
+    return ""
 
 
 def pod_template(cluster: Cluster, name: str) -> Pod:

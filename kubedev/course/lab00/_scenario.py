@@ -2,7 +2,7 @@
 
 from kubedev.course._gpu_apps import offers_gpus, pods_of
 from kubedev.course._gpu_exercises import deploy, hardware_is_unchanged, runs_on_working_gpus
-from kubedev.course._repairs import PLUGIN_DAEMON_SET, holds_failed_gpu, is_ready
+from kubedev.course._repairs import PLUGIN_DAEMON_SET, holds_failed_gpu, is_ready, warn_if_no_gpus
 from kubedev.lab import Cluster, Scenario
 from kubedev.lab.teaching.scenario import hints_until, hints_while
 
@@ -17,6 +17,11 @@ def _start() -> Cluster:
     cluster.set_gpu_health(0, healthy=False, node="gpu-node-1")
     cluster.advance(100)
     return cluster
+
+
+def _cordon_is_in_the_way(cluster: Cluster) -> bool:
+    elsewhere = any(pod.node_name != "gpu-node-1" for pod in pods_of(cluster, "trainer"))
+    return elsewhere and cluster.node("gpu-node-1").unschedulable
 
 
 def stuck_workloads() -> Scenario:
@@ -82,6 +87,11 @@ def stuck_workloads() -> Scenario:
                 "Only `gpu-node-2` has two working GPUs. Cordon the other node while you replace the pod.",
             ),
             *hints_while(
+                _cordon_is_in_the_way,
+                "`gpu-node-1` is cordoned, so a new pod of `trainer` can't go there. Run "
+                "`%kubectl uncordon gpu-node-1`.",
+            ),
+            *hints_while(
                 lambda cluster: any(pod.node_name == "gpu-node-2" for pod in pods_of(cluster, "trainer")),
                 "Only `gpu-node-2` has two working GPUs for `inference`, and `trainer` is using one of them. Delete "
                 "`trainer`'s pod, so that the scheduler places it again.",
@@ -94,9 +104,10 @@ def stuck_workloads() -> Scenario:
             shrink_inference,
             lambda broken: broken.kubectl("delete pods --all"),
         ],
-        after_pass=lambda _: (
+        after_pass=lambda cluster: (
             "There were two separate problems. `gpu-node-2` didn't have the label that the plugin's DaemonSet "
             "selects, so nothing reported its GPUs and `inference` fit nowhere. `trainer` held a failed GPU, and "
             "restarting its container couldn't help, because the kubelet only picks a GPU for a new pod."
+            + warn_if_no_gpus(cluster, "gpu-node-1", "gpu-node-2")
         ),
     )

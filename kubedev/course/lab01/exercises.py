@@ -271,7 +271,7 @@ def full_node() -> Scenario:
             lambda broken: broken.delete("inference"),
         ],
         after_pass=lambda _: (
-            "`load-model` had exited, but its request kept 12 CPUs reserved. The fix has a cost, because it only gets "
-            "12 CPUs if no other pod wants them, so `inference` starts more slowly on a busy node."
+            "`load-model` had exited, but its request kept 12 CPUs reserved. With a small request, it only gets "
+            "12 CPUs if no other pod wants them. The price is that `inference` starts more slowly on a busy node."
         ),
     )

@@ -4,7 +4,7 @@ import json
 
 from kubedev.course._gpu_apps import PLUGIN, offers_gpus
 from kubedev.course._gpu_exercises import deploy, hardware_is_unchanged, runs_on_working_gpus
-from kubedev.course._repairs import PLUGIN_DAEMON_SET, holds_failed_gpu, pod_template
+from kubedev.course._repairs import PLUGIN_DAEMON_SET, holds_failed_gpu, pod_template, warn_if_no_gpus
 from kubedev.lab import Cluster, Scenario
 from kubedev.lab.teaching.scenario import hints_until, hints_while
 
@@ -75,8 +75,9 @@ def same_symptom() -> Scenario:
                     _has_invalid_setting,
                     "The GPUs of `gpu-node-2` have really failed. On `gpu-node-1`, the plugin exits because of a "
                     "setting. Where does `%kubectl -n kube-system describe ds nvidia-device-plugin` show that setting?",
-                    "An update to the DaemonSet added an invalid `DEVICE_LIST_STRATEGY`. Remove it with `edit`, or "
-                    "take that update back with `%kubectl -n kube-system rollout undo ds nvidia-device-plugin`.",
+                    "An update to the DaemonSet added an invalid `DEVICE_LIST_STRATEGY`. Remove it with `edit`. If "
+                    "that update is still the latest, you can also run "
+                    "`%kubectl -n kube-system rollout undo ds nvidia-device-plugin`.",
                 ),
             ),
             *hints_while(
@@ -91,5 +92,5 @@ def same_symptom() -> Scenario:
             lambda broken: broken.kubectl("-n kube-system delete pods --all"),
             lambda broken: broken.restart_kubelet("gpu-node-1"),
         ],
-        after_pass=_explain,
+        after_pass=lambda cluster: _explain(cluster) + warn_if_no_gpus(cluster, "gpu-node-1"),
     )

@@ -374,7 +374,7 @@ def rejected_pod() -> Scenario:
             Goal(
                 "The hardware is the same: no extra GPUs, and the failed GPU is still unhealthy.",
                 _hardware_is_unchanged,
-                "The nodes' GPUs have changed, and this exercise doesn't let you repair, add or remove any.",
+                "This exercise doesn't let you repair, add or remove GPUs, so undo that change if you know how.",
                 final=True,
             ),
         ],

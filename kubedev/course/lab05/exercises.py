@@ -198,6 +198,11 @@ def _numa_nodes_of_trainer(cluster: Cluster) -> tuple[set[int], set[int]]:
     return cpus, {node for gpu in cluster.devices_of("trainer") for node in _ACTUAL_NUMA_NODES[gpu]}
 
 
+def _could_be_aligned(cluster: Cluster) -> bool:
+    cpus, gpus = _numa_nodes_of_trainer(cluster)
+    return len(cpus) == len(gpus) == 1
+
+
 def _is_running_aligned(cluster: Cluster) -> bool:
     cpus, gpus = _numa_nodes_of_trainer(cluster)
     return cluster.pod("trainer").phase == "Running" and len(cpus) == 1 and cpus == gpus
@@ -268,12 +273,13 @@ def still_slow() -> Scenario:
             *hints_until(
                 _is_running_aligned,
                 *hints_while(
-                    lambda cluster: all(_numa_nodes_of_trainer(cluster)),
+                    _could_be_aligned,
                     "The kubelet only asks for hints during admission, so delete `trainer` and create it again.",
                 ),
                 *hints_while(
-                    lambda cluster: not all(_numa_nodes_of_trainer(cluster)),
-                    "`trainer` needs both a GPU and exclusive CPUs. Delete it, and apply its original manifest.",
+                    lambda cluster: not _could_be_aligned(cluster),
+                    "`trainer` needs a GPU and exclusive CPUs that fit on one NUMA node. Delete it, and apply its "
+                    "original manifest.",
                 ),
             ),
         ],

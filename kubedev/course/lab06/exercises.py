@@ -13,6 +13,8 @@ from typing import Any
 from kubedev.api.names import CPU
 from kubedev.api.requests import pod_requests
 from kubedev.cluster.machine import POLICIES, Machine
+from kubedev.cluster.state import ClusterState
+from kubedev.course._repairs import past_states
 from kubedev.course.lab05.exercises import describe_hints
 from kubedev.course.lab05.machines import build_machine, exclusive_pod_manifest, kubelet_yaml
 from kubedev.course.lab06.combinations import TRAINER, busy_machine
@@ -263,11 +265,19 @@ def _requests_enough_cpu(cluster: Cluster) -> bool:
     return sum(request[CPU].milli_value() for request in requests if CPU in request) >= 4000
 
 
-def _node_is_unchanged(cluster: Cluster) -> bool:
-    (kubelet,) = cluster.state.kubelets.values()
+def _has_original_settings(state: ClusterState) -> bool:
+    (kubelet,) = state.kubelets.values()
     numa_nodes = [device.numa_nodes for device in kubelet.devices.all_devices[GPU].values()]
     policies = kubelet.config.topology_manager_policy, kubelet.config.cpu_manager_policy
     return policies == ("restricted", "static") and numa_nodes == [(0,), (0,), (1,), (1,)]
+
+
+def _node_is_unchanged(cluster: Cluster) -> bool:
+    """Also test the state in which `trainer` arrived, because a setting that was changed for a moment can let it in."""
+    state = cluster.state
+    pods = {pod.uid for pod in state.store.pods.values() if pod.name == "trainer" and pod.phase == "Running"}
+    since_then = [past for past in past_states(cluster) if pods & past.store.pods.keys()]
+    return all(map(_has_original_settings, [state, *since_then[-1:]]))
 
 
 def _is_rejected_with_three_gpus(cluster: Cluster) -> bool:
@@ -337,9 +347,11 @@ def idle_node() -> Scenario:
             ),
             Goal("`trainer` requests at least 4 CPUs.", _requests_enough_cpu),
             Goal(
-                "The kubelet's policies and the GPUs' topology are unchanged.",
+                "The kubelet's policies and the GPUs' topology are unchanged, and you didn't change them to get "
+                "`trainer` in.",
                 _node_is_unchanged,
-                "You changed the node, and this exercise only lets you change the pod.",
+                "This exercise only lets you change the pod, so `trainer` has to be created while the node has its "
+                "original settings.",
                 final=True,
             ),
         ],

@@ -271,7 +271,7 @@ def does_not_fit() -> Scenario:
             Goal(
                 "The cluster still has one node with four GPUs.",
                 _has_four_gpus,
-                "The cluster's GPUs have changed, and this exercise only lets you change the pod.",
+                "This exercise only lets you change the pod, so undo your change to the hardware if you know how.",
                 final=True,
             ),
         ],

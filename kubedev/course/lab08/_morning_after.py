@@ -1,6 +1,6 @@
 """Lab 08's closing exercise, in which a node has rebooted and its device plugin hasn't come back."""
 
-from kubedev.api.objects import Pod
+from kubedev.api.objects import Container, Pod
 from kubedev.cluster.events import KubeletStopped
 from kubedev.cluster.step import step
 from kubedev.course._gpu_apps import offers_gpus, pods_of
@@ -58,9 +58,8 @@ def _relies_on_a_manual_plugin(cluster: Cluster) -> bool:
     )
 
 
-def _download_names_a_gpu(cluster: Cluster) -> bool:
-    containers = [container for pod in pods_of(cluster) for container in pod.init_containers]
-    return any(container.name == "download" and GPU in container.limits for container in containers)
+def _downloads(cluster: Cluster) -> list[Container]:
+    return [each for pod in pods_of(cluster) for each in pod.init_containers if each.name == "download"]
 
 
 def _pods_survive_a_restart(cluster: Cluster) -> bool:
@@ -168,7 +167,13 @@ spec:
                 "manifest.",
             ),
             *hints_while(
-                _download_names_a_gpu,
+                lambda cluster: any(each.restartable for each in _downloads(cluster)),
+                "`download` has to finish before the server starts, so it can't be a sidecar.",
+            ),
+            *hints_while(
+                lambda cluster: any(
+                    GPU in each.limits and not each.restartable for each in _downloads(cluster)
+                ),
                 "Which container has a GPU limit but won't be running when the kubelet restarts? `download` only "
                 "copies files, so you can remove its `resources`.",
             ),
@@ -184,6 +189,6 @@ spec:
         after_pass=lambda _cluster: (
             "The reboot failed both pods, and the missing label kept the plugin from coming back, so new pods would "
             "have stayed `Pending`. A GPU for `download` would have failed `inference` again tonight. The next "
-            "reboot can still fail both pods, so the lasting fix is to run them through a Deployment or a Job."
+            "reboot can still fail both pods, and only a controller, such as a Deployment or a Job, replaces them."
         ),
     )

@@ -244,7 +244,7 @@ def stuck_trainer() -> Scenario:
             Goal(
                 "The cluster still has three nodes with four GPUs each.",
                 _has_same_hardware,
-                "The cluster's nodes or GPUs have changed, and this exercise doesn't allow that.",
+                "This exercise doesn't let you change the nodes or their GPUs, so undo that if you know how.",
                 final=True,
             ),
             Goal(
@@ -252,7 +252,10 @@ def stuck_trainer() -> Scenario:
                 lambda cluster: _runs_with(cluster, "trainer", TRAINER),
             ),
         ],
-        needs=[f"Pod {name}" for name in ("trainer", *production)],
+        needs=[
+            *(f"Pod {name}" for name in ("trainer", *production)),
+            *(f"Node gpu-node-{number}" for number in (1, 2, 3)),
+        ],
         dead_end=_find_wasted_deletion,
         hints=hints_while(
             lambda cluster: not cluster.pod("trainer").node_name,

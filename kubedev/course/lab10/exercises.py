@@ -153,6 +153,11 @@ def _prefers_the_second_node(cluster: Cluster, layout: Layout = EXISTING_LAYOUT)
     return scores is not None and scores.best() == ("gpu-node-2",)
 
 
+def _second_node_is_closed(cluster: Cluster) -> bool:
+    node = cluster.node("gpu-node-2")
+    return node.unschedulable or bool(node.taints)
+
+
 def _notebook_is_in_the_way(cluster: Cluster) -> bool:
     return cluster.pod("notebook").node_name == "gpu-node-1" and not cluster.pod("trainer").node_name
 
@@ -209,7 +214,7 @@ def packing_the_wrong_thing() -> Scenario:
             keeps_running("`data-prep` and `inference` are still running.", ["data-prep", "inference"]),
             Goal(
                 "Next time, the scheduler would put `notebook` on the same node as `inference`.",
-                _prefers_the_second_node,
+                lambda cluster: _prefers_the_second_node(cluster) and not _second_node_is_closed(cluster),
             ),
             Goal(
                 "`trainer` is running with 8 GPUs.",
@@ -218,6 +223,9 @@ def packing_the_wrong_thing() -> Scenario:
         ],
         needs=["Pod data-prep", "Pod inference", "Pod trainer", "Node gpu-node-1", "Node gpu-node-2"],
         hints=[
+            *hints_while(
+                _second_node_is_closed, "gpu-node-2 is cordoned or tainted, which keeps `notebook` away."
+            ),
             *hints_while(
                 _notebook_is_in_the_way,
                 "Which pod keeps `trainer` off the node with the most free GPUs? `%kubectl describe nodes` shows the "

@@ -207,6 +207,17 @@ def _find_deleted_victim(cluster: Cluster) -> str:
     )
 
 
+def _explain_preemption(cluster: Cluster) -> str:
+    explanation = (
+        "The class `high-priority` has `preemptionPolicy: Never`, so it only moved `hotfix` to the front of the "
+        "queue. Your class may preempt, and it outranks `fine-tune`. The price is that `fine-tune` lost the work "
+        "that it hadn't saved, and no controller brings it back."
+    )
+    if is_running(cluster, SWEEP):
+        return explanation
+    return f"{explanation} `sweep` was stopped too, although `hotfix` didn't need its GPUs."
+
+
 def priority_without_preemption() -> Scenario:
     """Have the student find out why a pod with a high priority preempts nothing."""
 
@@ -272,9 +283,5 @@ def priority_without_preemption() -> Scenario:
             _resubmit("production"),
             lambda broken: broken.delete(FINE_TUNE.name),
         ],
-        after_pass=lambda _: (
-            "The class `high-priority` has `preemptionPolicy: Never`, so it only moved `hotfix` to the front of the "
-            "queue. Your class may preempt, and it outranks `fine-tune`. The price is that `fine-tune` lost the work "
-            "that it hadn't saved, and no controller brings it back."
-        ),
+        after_pass=_explain_preemption,
     )

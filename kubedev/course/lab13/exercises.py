@@ -166,7 +166,9 @@ def _server_manifest(cpu: int | str, metrics: Mapping[str, Mapping[str, int | st
 
 
 def _containers(cluster: Cluster) -> dict[str, Container]:
-    return {container.name: container for container in cluster.pod("model-server").containers}
+    pod = cluster.pod("model-server")
+    sidecars = [container for container in pod.init_containers if container.restartable]
+    return {container.name: container for container in (*sidecars, *pod.containers)}
 
 
 def _runs_with_gpu_and_metrics(cluster: Cluster) -> bool:

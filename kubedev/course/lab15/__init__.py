@@ -199,7 +199,10 @@ def _matched_attributes(cluster: Cluster) -> set[str | None]:
     return {constraint.match_attribute for constraint in claim.spec.constraints}
 
 
-def _find_wrong_allocation(cluster: Cluster) -> str:
+def _find_dead_end(cluster: Cluster) -> str:
+    slices = cluster.state.store.resource_slices.values()
+    if not any((each.driver, each.node_name) == (DRIVER, "gpu-node-2") for each in slices):
+        return "The ResourceSlice with the GPUs of gpu-node-2 is gone, and kubedev's driver won't publish it again."
     if _gpus(cluster):
         return "`llm` has the wrong GPUs, and its claim can't be replaced while the pod is using it."
     return ""
@@ -270,7 +273,7 @@ spec:
         ],
         needs=["Pod llm", "Pod trainer", "DeviceClass gpu", "Node gpu-node-2"],
         replaceable=["ResourceClaim llm-gpus"],
-        dead_end=_find_wrong_allocation,
+        dead_end=_find_dead_end,
         hints=[
             *hints_while(
                 lambda cluster: cluster.try_claims("llm"),

@@ -10,7 +10,7 @@ from kubedev.course._gpu_apps import (
     gpu_cluster,
     pods_of,
 )
-from kubedev.course._repairs import PLUGIN_DAEMON_SET, pod_template
+from kubedev.course._repairs import PLUGIN_DAEMON_SET, pod_template, warn_if_no_gpus
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Goal, Scenario
 from kubedev.lab.teaching.scenario import hints_until, hints_while
@@ -90,7 +90,8 @@ def repartitioned_node() -> Scenario:
             Goal(
                 "No pod can use another pod's GPU memory.",
                 _nothing_is_shared,
-                "Several pods have been given the same GPU or instance, and each needs a MIG instance of its own.",
+                "Several pods have been given the same GPU or instance, and each needs a MIG instance of its own. "
+                "Undo that change if you know how.",
                 final=True,
             ),
         ],
@@ -135,9 +136,10 @@ def repartitioned_node() -> Scenario:
         ],
         solution=solution,
         mistakes=[only_fix_the_plugin, shrink_the_model, time_slice_instead],
-        after_pass=lambda _cluster: (
+        after_pass=lambda cluster: (
             "There were two faults, and the first hid the second. The plugin couldn't list instances of different "
             "sizes with the strategy `single`, so the node offered nothing. Then `chatbot` got an instance that was "
             "too small, because the scheduler only counts instances and doesn't know how much GPU memory a pod needs."
+            + warn_if_no_gpus(cluster, "gpu-node-1")
         ),
     )

@@ -11,7 +11,13 @@ from kubedev.course._gpu_apps import (
     offers_gpus,
     pods_of,
 )
-from kubedev.course._repairs import PLUGIN_DAEMON_SET, has_nvidia_runtime, pod_template, tolerates_taint
+from kubedev.course._repairs import (
+    PLUGIN_DAEMON_SET,
+    has_nvidia_runtime,
+    pod_template,
+    tolerates_taint,
+    warn_if_no_gpus,
+)
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Goal, Scenario
 from kubedev.lab.teaching.scenario import hints_until, hints_while
@@ -102,6 +108,7 @@ def new_node() -> Scenario:
             "Deployment inference",
             PLUGIN_DAEMON_SET,
             "RuntimeClass nvidia",
+            "Node gpu-node-1",
             f"Node {_NEW_NODE}",
         ],
         hints=[
@@ -143,10 +150,10 @@ def new_node() -> Scenario:
         ],
         solution=solution,
         mistakes=[only_fix_the_plugin, remove_the_taint, bypass_the_plugin],
-        after_pass=lambda _cluster: (
+        after_pass=lambda cluster: (
             "Three links were broken, and each one hid the next. The taint kept the plugin off the node. Under runc, "
             "the plugin couldn't find the GPUs. And runc ignored the variable that the plugin set for `trainer`. "
             "The same three questions work on any GPU node: is the plugin there, does the node offer GPUs, and can "
-            "the container see them?"
+            "the container see them?" + warn_if_no_gpus(cluster, "gpu-node-1", _NEW_NODE)
         ),
     )

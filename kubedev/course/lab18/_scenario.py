@@ -1,5 +1,6 @@
 """Lab 18's broken cluster: two jobs that block each other, one of which wouldn't fit even by itself."""
 
+from kubedev.api.objects import Pod
 from kubedev.course._gpu_apps import PLUGIN, deployment, gpu_cluster
 from kubedev.course._repairs import PLUGIN_DAEMON_SET, JobRecord, holds_idle_gpus, is_working, pod_template
 from kubedev.course.lab18._jobs import GPUS_PER_NODE, Job, gpus_per_pod, pods_of
@@ -26,7 +27,15 @@ def _gets_work_done(cluster: Cluster, name: str) -> bool:
     return job.succeeded + working >= int(job.manifest["spec"]["completions"]) > 0
 
 
+def _is_gone_unfinished(cluster: Cluster, name: str) -> bool:
+    return (
+        f"Job/default/{name}" not in cluster.state.store.workloads and not JobRecord(cluster, name).succeeded
+    )
+
+
 def _is_the_same_work(cluster: Cluster, original: Job) -> bool:
+    if _is_gone_unfinished(cluster, original.name):
+        return False
     job = JobRecord(cluster, original.name)
     spec, (container,) = job.manifest["spec"], job.manifest["spec"]["template"]["spec"]["containers"]
     command = [*container.get("command", ()), *container.get("args", ())]
@@ -38,8 +47,11 @@ def _is_the_same_work(cluster: Cluster, original: Job) -> bool:
 
 
 def _count_original_inference_pods(cluster: Cluster) -> int:
-    pods = [pod for pod in cluster.state.store.pods.values() if pod.labels.get("app") == "inference"]
-    return sum(pod.phase == "Running" and not pod.creation_timestamp for pod in pods)
+    return sum(pod.phase == "Running" and not pod.creation_timestamp for pod in _inference_pods(cluster))
+
+
+def _inference_pods(cluster: Cluster) -> list[Pod]:
+    return [pod for pod in cluster.state.store.pods.values() if pod.labels.get("app") == "inference"]
 
 
 def _has_same_gpus(cluster: Cluster) -> bool:
@@ -60,10 +72,7 @@ def _find_dead_end(cluster: Cluster) -> str:
         return "The cluster's nodes or GPUs have changed, and this exercise doesn't allow that."
     if _is_spoiled(cluster, "vision"):
         return "`vision` has failed, or has done some of its work without all of its pods."
-    if (
-        "Job/default/vision" not in cluster.state.store.workloads
-        and not JobRecord(cluster, "vision").succeeded
-    ):
+    if _is_gone_unfinished(cluster, "vision"):
         return "The Job `vision` is gone, and it never did its work."
     return ""
 
@@ -143,7 +152,11 @@ def stalled_jobs() -> Scenario:
             ),
             Goal(
                 "The pods of `inference` and the nodes' GPUs are unchanged.",
-                lambda cluster: _count_original_inference_pods(cluster) == 2 and _has_same_gpus(cluster),
+                lambda cluster: (
+                    len(_inference_pods(cluster)) == _count_original_inference_pods(cluster) == 2
+                    and _has_same_gpus(cluster)
+                ),
+                "`inference` has more than its two original pods, so undo your change to its Deployment.",
             ),
         ],
         needs=["Deployment inference", PLUGIN_DAEMON_SET],

@@ -23,10 +23,7 @@ from kubedev.views.drawing import Canvas, Diagram
 SETTLE_SECONDS = 10 * MINUTE
 """How long a check waits. It covers the longest restart backoff, and two of the short Jobs in a row."""
 
-_SIDE_EFFECT = (
-    "One of your changes broke a condition that was met at the start, and the list above says how. Correct that "
-    "change or take it back."
-)
+_SIDE_EFFECT = "One of your changes broke a condition that was met at the start, and the list above says how."
 
 INCIDENTS: Sequence[Sequence[Callable[[Site], faults.Fault]]] = (
     [faults.untolerated_taint],
@@ -172,7 +169,7 @@ class Incident:
 
         return [
             (outcome, works),
-            (kept, lambda c, _: promises.cut_down(c, site.targets)),
+            (kept, lambda c, _: promises.cut_down(c, site.targets) or promises.scaled_up(c, site.targets)),
             (
                 f"`{site.tool.name}`, {self._offer('and')} are running.",
                 lambda c, _: (
@@ -321,9 +318,12 @@ class Incident:
             return Goal(sentence, lambda cluster: not self.problem(cluster, index))
 
         needs = [PLUGIN_DAEMON_SET]
+        repair = Commands([command for fault in self.faults for command in fault.repair])
         if any(fault.broken == "plugin" for fault in self.faults):
-            # The repair restarts the plugin, which can't start without its ConfigMap.
-            needs.append(f"ConfigMap {PLUGIN}")
+            # The repair restarts the plugin, which can't start without these.
+            needs += [f"ConfigMap {PLUGIN}", "RuntimeClass nvidia"]
+        elif "runtimeClassName" in repair.source:
+            needs.append("RuntimeClass nvidia")
         return _IncidentScenario(
             incident=self,
             start=self.start,
@@ -331,7 +331,7 @@ class Incident:
             needs=needs,
             dead_end=self._find_dead_end,
             hints=[hint for index in range(len(self.faults)) for hint in self._hints_about(index)],
-            solution=Commands([command for fault in self.faults for command in fault.repair]),
+            solution=repair,
             after_pass=self.debrief,
         )
 

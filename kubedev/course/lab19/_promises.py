@@ -1,6 +1,6 @@
 """What a ticket asks for. Each function returns a sentence that says what is wrong, or "" if nothing is."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from kubedev.api.field_reader import Fields
@@ -109,6 +109,12 @@ def _gpus_requested(container: Fields) -> int:
     return sum(count.value() for name, count in limits.items() if name.startswith(GPU))
 
 
+def _containers(spec: Fields) -> Sequence[Fields]:
+    """Return the containers in the spec of a pod or a workload."""
+    pod_spec = spec.child("template").child("spec") if spec.has("template") else spec
+    return pod_spec.children("containers")
+
+
 def asks_for_too_many(cluster: Cluster, app: App, needed: int) -> str:
     """Check that none of an app's pods is waiting for more GPUs than it needs."""
     for pod in _find(cluster.state, app)[1]:
@@ -128,7 +134,7 @@ def displaced(cluster: Cluster, start: ClusterState, apps: Iterable[App]) -> str
         if all(pod.node_name != node for pod in _find(cluster.state, app)[1]):
             return (
                 f"`{app.name}` has lost its place on {node}, which can leave too few GPUs where they are needed. "
-                "Make room for it there and move it back, or start over."
+                "If the ticket's workload doesn't fit after your repair, move it back or start over."
             )
     return ""
 
@@ -160,8 +166,7 @@ def cut_down(cluster: Cluster, apps: Iterable[App]) -> str:
         if manifest is None:
             return f"`{app.name}` is gone."
         spec = Fields.of(manifest).child("spec")
-        pod_spec = spec.child("template").child("spec") if spec.has("template") else spec
-        container = pod_spec.children("containers")[0]
+        container = _containers(spec)[0]
         if _gpus_requested(container) < app.gpus:
             return f"`{app.name}` requests fewer GPUs than it needs."
         counts = (spec.integer(key, app.replicas) for key in ("replicas", "parallelism", "completions"))
@@ -174,6 +179,17 @@ def cut_down(cluster: Cluster, apps: Iterable[App]) -> str:
         command = [*container.texts("command"), *container.texts("args")]
         if (container.text("image"), command) != (app.image, app.command):
             return f"`{app.name}` has a different image or command."
+    return ""
+
+
+def scaled_up(cluster: Cluster, apps: Iterable[App]) -> str:
+    """Check that the apps don't ask for more pods or GPUs than they did."""
+    for app in apps:
+        spec = Fields.of(_find(cluster.state, app)[0] or {}).child("spec")
+        if max(spec.integer(key, app.replicas) for key in ("replicas", "completions")) > app.replicas:
+            return f"`{app.name}` was scaled up."
+        if sum(map(_gpus_requested, _containers(spec))) > app.gpus:
+            return f"`{app.name}` requests more GPUs than it needs."
     return ""
 
 
@@ -202,7 +218,12 @@ def closed_to_new_pods(cluster: Cluster, start: ClusterState) -> str:
     """Check that no node has lost its plugin, and that the scheduler may still use a node that has one."""
     state = cluster.state
     for name in start.store.nodes:
-        if _has_working_plugin(start, name) and not _has_working_plugin(state, name):
+        old_pods = {pod.uid for pod in start.store.pods_on(name)}
+        new_pods = [pod for pod in state.store.pods_on(name) if pod.uid not in old_pods]
+        had_plugin = _has_working_plugin(start, name) or any(
+            gpu.allocated for pod in new_pods for gpu in _gpus(cluster, pod)
+        )
+        if had_plugin and not _has_working_plugin(state, name):
             return f"{name} offers no GPUs, because it has no working device plugin."
     for name, node in state.store.nodes.items():
         taints = {taint for taint in node.taints if taint.effect != "PreferNoSchedule"}
@@ -233,16 +254,21 @@ def rules_broken_for_good(cluster: Cluster, start: ClusterState, step: int) -> I
                 yield f"You removed a taint from {name}. {_FOR_GOOD}"
 
 
+def _model(labels: Mapping[str, str]) -> str:
+    """Return the GPU model in a node's labels or a pod's node selector."""
+    return labels.get(f"{GPU}.product", "").removesuffix("-SHARED")
+
+
 def broken_rules(cluster: Cluster, start: ClusterState, step: int) -> Iterator[str]:
     """Yield each way in which the reader has broken the rules, starting with those that can't be taken back."""
     yield from rules_broken_for_good(cluster, start, step)
     state = cluster.state
     for name, node in start.store.nodes.items():
-        products = (
-            each.labels.get(f"{GPU}.product", "") for each in (node, state.store.nodes.get(name, node))
-        )
-        if len({product.removesuffix("-SHARED") for product in products}) > 1:
+        if _model(node.labels) != _model(state.store.nodes.get(name, node).labels):
             yield f"The labels of {name} don't name its real GPU model."
+        for pod in state.store.pods_on(name):
+            if _model(pod.node_selector or {}) not in ("", _model(node.labels)):
+                yield f"The pod `{pod.name}` only got onto {name} because of a false label, so it has to be deleted."
     for pod in state.store.pods.values():
         if pod.uid in start.store.pods or _is_plugin(pod) or pod.phase == "Failed":
             continue

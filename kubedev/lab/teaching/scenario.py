@@ -28,7 +28,7 @@ class Goal:
     """A condition that the fixed cluster must meet. `sentence` describes it, and `test` checks it.
 
     The student sees the `hint` of the first unmet goal that has one, followed by the scenario's general hints.
-    A `final` goal is met at the start, and breaking it is a dead end. Its `hint` says what went wrong.
+    A `final` goal is met at the start, and the check reports a dead end while it's broken. Its `hint` says why.
     """
 
     sentence: str
@@ -128,7 +128,7 @@ class Scenario:
         if reason := self._find_dead_end(cluster, unmet):
             message = f"{reason} {self._how_to_start_over(cluster)}"
             return CheckResult(
-                status="failed", title="You need to start over", message=message, goals=goals, hints=[message]
+                status="failed", title="This is a dead end", message=message, goals=goals, hints=[message]
             )
         return CheckResult(
             status="unfinished" if met == list(at_start) else "failed",
