@@ -1,10 +1,10 @@
 """Run a released notebook in IPython and write what a reader would see of its predictions and checks, as JSON.
 
-    python run_notebook.py NOTEBOOK OUTPUT
+    python run_notebook.py NOTEBOOK OUTPUT [SOLVED_CELLS]
 
 This script uses only what every release offers. Each release's `notebooks.json` holds its output with that release's
 own code on PYTHONPATH. Each check runs twice: as the notebook has it, and again after the released answer.
-The answers are in `labs/answers/`, or in `solved-cells.json` for a notebook that uses `kubedev.course`.
+The answers are in `labs/answers/`, or for a notebook that uses `kubedev.course`, in its release's `solved-cells.json`.
 """
 
 import gc
@@ -171,8 +171,8 @@ if __name__ == "__main__":
     notebook = Path(sys.argv[1])
     if notebook.stem == "playground":
         result = run_playground(notebook)
-    elif (solved := notebook.parents[1] / "solved-cells.json").exists():
-        result = run_lesson(notebook, json.loads(solved.read_text("utf-8"))[notebook.name])
+    elif len(sys.argv) > 3:
+        result = run_lesson(notebook, json.loads(Path(sys.argv[3]).read_text("utf-8"))[notebook.name])
     else:
         result = run(notebook)
     Path(sys.argv[2]).write_text(json.dumps(result), "utf-8")

@@ -84,3 +84,9 @@ def test_a_file_with_a_wrong_first_answer_and_no_pass_is_counted(file, capsys):
     assert main(["progress", str(file.parent)]) == 0
     counts = re.findall(r"(\d+) of \d+", capsys.readouterr().out)
     assert counts[:2] == ["1", "0"]  # The file has one right answer and one wrong one.
+
+
+def test_a_file_with_a_right_answer_and_a_repair_is_counted(file, capsys):
+    shutil.copyfile(RELEASED / "a3e425c7" / "kubedev-answers.json", file)
+    assert main(["progress", str(file.parent)]) == 0
+    assert re.findall(r"(\d+) of \d+", capsys.readouterr().out)[:2] == ["1", "1"]

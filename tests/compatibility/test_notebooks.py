@@ -31,6 +31,13 @@ def recorded_for(notebook, file="notebooks.json"):
     return json.loads((notebook.parents[1] / file).read_text("utf-8"))[notebook.name]
 
 
+def stored(path):
+    """Find a release's notebook or manifests. If they didn't change, they are in an earlier release's folder."""
+    so_far = COMMITS[: COMMITS.index(path.parents[1].name) + 1]
+    copies = (RELEASED / commit / "labs" / path.name for commit in reversed(so_far))
+    return next(copy for copy in copies if copy.exists())
+
+
 def lessons_with_the_same_code():
     """Group the releases' copies of a lab, oldest first, if running one of them is as good as running all.
 
@@ -38,27 +45,28 @@ def lessons_with_the_same_code():
     """
     groups = {}
     for commit in COMMITS[len(EARLY_COMMITS) :]:
-        for notebook in sorted(RELEASED.glob(f"{commit}/labs/[0-9]*.ipynb")):
+        for name in json.loads((RELEASED / commit / "solved-cells.json").read_text("utf-8")):
+            notebook = RELEASED / commit / "labs" / name
             cells = [
                 (cell["id"], "".join(cell["source"]), "expect-error" in cell["metadata"].get("tags", ()))
-                for cell in json.loads(notebook.read_text("utf-8"))["cells"]
+                for cell in json.loads(stored(notebook).read_text("utf-8"))["cells"]
                 if cell["cell_type"] == "code"
             ]
             code = repr(cells).replace("%block_real_kubectl\\n", "")
-            files = [
-                file.read_bytes() for file in sorted(notebook.parent.glob("manifests/*")) if file.stem in code
-            ]
+            folder = stored(notebook.with_name("manifests"))
+            files = [file.read_bytes() for file in sorted(folder.iterdir()) if file.stem in code]
             key = notebook.name, code, repr(recorded_for(notebook, "solved-cells.json")), *files
             groups.setdefault(key, []).append(notebook)
     return list(groups.values())
 
 
-def run_in(folder, notebook):
+def run_in(folder, notebook, *solved_cells):
     # Each plugin is a new process, which would take a second to compile kubedev if it couldn't cache bytecode.
     environment = {key: value for key, value in os.environ.items() if key != "PYTHONDONTWRITEBYTECODE"}
     environment["IPYTHONDIR"] = str(folder / ".ipython")
     script, output = Path(__file__).with_name("run_notebook.py"), folder / "result.json"
-    subprocess.run([sys.executable, "-P", script, notebook, output], cwd=folder, env=environment, check=True)
+    command = [sys.executable, "-P", script, notebook, output, *solved_cells]
+    subprocess.run(command, cwd=folder, env=environment, check=True)
     return json.loads(output.read_text("utf-8"))
 
 
@@ -85,8 +93,9 @@ def test_a_released_notebook_works_alone_in_an_empty_folder(notebook, tmp_path):
     "copies", lessons_with_the_same_code(), ids=lambda copies: "+".join(map(name_of, copies))
 )
 def test_a_released_lesson_keeps_its_parts_answers_and_solutions(copies, tmp_path):
-    shutil.copytree(copies[-1].parent / "manifests", tmp_path / "manifests")
-    result = run_in(tmp_path, copies[-1])
+    newest = copies[-1]
+    shutil.copytree(stored(newest.with_name("manifests")), tmp_path / "manifests")
+    result = run_in(tmp_path, stored(newest), newest.parents[1] / "solved-cells.json")
     assert not result["errors"], "\n".join(result["errors"])
     for recorded in map(recorded_for, copies):
         assert result["checks"] == recorded["checks"]
