@@ -24,6 +24,8 @@ def module_files():
 
 
 def parameters(function):
+    if isinstance(function, enum.EnumType):
+        return None  # An enum's signature comes from the standard library, and depends on Python's version.
     try:
         found = inspect.signature(function).parameters.values()
     except (TypeError, ValueError):

@@ -127,15 +127,12 @@ class Captured(BaseException):
 @functools.cache
 def parser_of(*command):
     """Return the parser that `kubedev COMMAND` uses, wherever its code is; None for an unknown command."""
-    original = argparse.ArgumentParser.parse_known_args
 
-    def capture(parser, args=None, namespace=None):
-        if list(args or ()) == ["--help"]:
-            raise Captured(parser)
-        return original(parser, args, namespace)
+    def capture(parser, file=None):
+        raise Captured(parser)
 
     with (
-        mock.patch.object(argparse.ArgumentParser, "parse_known_args", capture),
+        mock.patch.object(argparse.ArgumentParser, "print_help", capture),
         contextlib.redirect_stdout(io.StringIO()),
         contextlib.redirect_stderr(io.StringIO()),
         contextlib.suppress(SystemExit),

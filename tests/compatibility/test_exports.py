@@ -54,6 +54,18 @@ def test_import_star_does_not_replace_a_programs_own_name_with_an_old_one():
     assert (scope["Service"], scope["Pod"].__name__) == ("mine", "Pod")
 
 
+@pytest.mark.parametrize(
+    ("key", "entry"),
+    [
+        ("kubedev.lab:Goal", {"parameters": [("removed", "KEYWORD_ONLY")]}),
+        ("kubedev.scheduler.cycle:Outcome", {"members": {"REMOVED": None}}),
+    ],
+)
+def test_the_guard_fails_when_a_class_loses_a_parameter_or_an_enum_loses_a_member(key, entry):
+    assert list(exports.problems(key, exported_by(COMMITS[-1])[key])) == []
+    assert len(list(exports.problems(key, entry))) == 1
+
+
 @pytest.mark.slow
 def test_the_guard_fails_when_an_alias_is_removed():
     script = """

@@ -143,6 +143,14 @@ def test_a_command_may_gain_flags_but_not_lose_or_change_them(released, works):
     assert (surface.argument_problem(parser, released.split()) is None) == works
 
 
+@pytest.mark.parametrize("command", ["why", "place"])
+def test_the_guard_fails_when_a_command_loses_a_flag(command, monkeypatch):
+    line = f"cli kubedev {command} --strict"
+    assert surface.problem(line) is None
+    monkeypatch.delitem(surface.parser_of(command)._option_string_actions, "--strict")
+    assert surface.problem(line)
+
+
 def test_an_unknown_command_is_reported():
     assert surface.problem("cli kubedev frobnicate") == "the command is gone"
 

@@ -82,7 +82,8 @@ def test_dropped_messages_are_garbage_collected(monkeypatch: pytest.MonkeyPatch)
                 lab.set_health("d0", healthy)
         assert lab.state.messages.dropped > 0 < lab.history.first
         gc.collect()
-        assert sys.getrefcount(first) == 2, "only this test still refers to it"
+        unshared = object()  # The count for a lone local variable depends on Python's version.
+        assert sys.getrefcount(first) == sys.getrefcount(unshared), "only this test still refers to it"
 
 
 def test_journals_that_dropped_different_items_can_be_compared():

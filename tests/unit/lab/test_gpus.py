@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import shlex
 from pathlib import Path
 
 import pytest
@@ -108,7 +109,7 @@ def test_the_plugin_lives_and_dies_with_its_pod(make, transport):
 
 def test_the_public_manifest_works_and_crashes_on_a_node_without_gpus(make, real_manifests):
     cluster = make([4, 0], nodes=2)
-    cluster.kubectl(f"apply -f {real_manifests / 'nvidia-device-plugin-ds.yml'}")
+    cluster.kubectl(shlex.join(["apply", "-f", f"{real_manifests}/nvidia-device-plugin-ds.yml"]))
     assert counts(cluster) == (4, 4)
     reasons = {pod.node_name: pod.reason for pod in cluster.state.store.pods.values()}
     assert reasons == {NODE: "", "cpu-node-1": "CrashLoopBackOff"}
@@ -432,7 +433,7 @@ def test_an_event_explains_each_mig_layout_that_isnt_applied(make, gpus):
 @pytest.mark.parametrize("manifest", ["nvidia-device-plugin", "nvidia-device-plugin-config"])
 @pytest.mark.parametrize(("gpus", "warns"), [(None, True), (0, True), (2, False)])
 def test_installing_the_plugin_without_gpus_logs_a_warning(make, caplog, manifest, gpus, warns):
-    output = make(gpus).kubectl(f"apply -f {MANIFESTS / manifest}.yaml")
+    output = make(gpus).kubectl(shlex.join(["apply", "-f", f"{MANIFESTS / manifest}.yaml"]))
     assert caplog.text.count("Cluster(gpus=") == warns
     assert "Cluster(gpus=" not in output
 
