@@ -1,4 +1,4 @@
-# Quick tests on Linux, macOS and Windows, and the full suite on Debian 12.
+# Quick tests on Linux, macOS and Windows with the oldest and the newest Python, and the full suite on Debian 12.
 name: tests
 on:
   push:
@@ -16,6 +16,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
+        python: ["3.11", "3.15"]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     steps:
@@ -23,7 +24,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v7
         with:
-          python-version: "3.11"
+          python-version: ${{ matrix.python }}
       - run: pip install -e ".[test]"
       - name: Run three labs
         run: kubedev run 00 02 08
@@ -31,6 +32,9 @@ jobs:
         run: pytest tests/unit/core tests/unit/deviceplugin -m "not slow"
         env:
           PYTHONUTF8: "1" # the tests read their data files without naming an encoding
+      - name: Run all of the quick tests
+        if: runner.os == 'Linux'
+        run: pytest -n 3 --dist loadscope
 
   full:
     runs-on: ubuntu-latest

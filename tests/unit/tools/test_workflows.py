@@ -3,6 +3,7 @@
 import re
 import shutil
 import subprocess
+import tomllib
 
 import pytest
 import yaml
@@ -34,3 +35,10 @@ def test_the_steps_name_files_and_commands_that_exist():
     assert ".ci/run" in paths
     assert [path for path in paths if not (ROOT / path).exists()] == []
     assert {"run", "site"} <= set(re.findall(r"^kubedev (\S+)", script, re.M)) <= set(COMMANDS)
+
+
+def test_the_oldest_and_the_newest_listed_python_are_tested():
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
+    listed = re.findall(r"Python :: (3\.\d+)", " ".join(project["classifiers"]))
+    assert project["requires-python"] == f">={listed[0]}"
+    assert WORKFLOWS["tests"]["jobs"]["quick"]["strategy"]["matrix"]["python"] == [listed[0], listed[-1]]
