@@ -7,7 +7,7 @@ import inspect
 import linecache
 import sys
 import textwrap
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping
 from types import CodeType, FunctionType, ModuleType
 
 __all__ = ["plugin_source", "program_source"]
@@ -77,16 +77,21 @@ def program_source(main: Callable[..., object], replacements: Mapping[ModuleType
     return "\n\n\n".join(filter(None, (header, *values, *definitions, footer)))
 
 
-def _global_names(code: CodeType) -> Iterator[str]:
-    """Yield the global names that the code reads."""
-    stored = set()
+def _global_names(code: CodeType, class_names: Container[str] = ()) -> Iterator[str]:
+    """Yield the global names that the code reads.
+
+    From Python 3.14, a class's annotations are separate code, which looks in `class_names` first. The file still has to
+    define what they use, because an older Python may run it.
+    """
+    stored: set[str] = set()
+    local_names = {"LOAD_GLOBAL": stored, "LOAD_NAME": stored, "LOAD_FROM_DICT_OR_GLOBALS": class_names}
     for instruction in dis.get_instructions(code):
         if instruction.opname == "STORE_NAME":
             stored.add(instruction.argval)
-        elif instruction.opname in ("LOAD_GLOBAL", "LOAD_NAME") and instruction.argval not in stored:
+        elif instruction.opname in local_names and instruction.argval not in local_names[instruction.opname]:
             yield instruction.argval
         elif isinstance(instruction.argval, CodeType):
-            yield from _global_names(instruction.argval)
+            yield from _global_names(instruction.argval, stored)
 
 
 def _definition(used_by: str, name: str, value: object) -> str:
