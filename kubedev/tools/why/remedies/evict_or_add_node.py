@@ -51,30 +51,44 @@ NEW_NODE_NAME = "one-more-node"
 def propose_removing_pods(
     view: SchedulerView, pod: Pod, groups: tuple[Group, ...], failing: Sequence[Pod] = ()
 ) -> Iterator[ProposedChange]:
-    """Name the pods that take up the room. `failing` pods go first, and the rest are chosen as in preemption.
+    """Name the pods that take up the room. Terminating and `failing` pods go first, and the rest as in preemption.
 
     DaemonSet pods, static pods and the cluster's own components are never picked.
     """
-    failing = [one for one in failing if not must_keep_running(one)]
-    victims = choose_failing_first(view, pod, groups, failing) if failing else ()
+    leaving = [one.pod for info in view.nodes for one in info.pods if one.pod.deletion_timestamp is not None]
+    preferred = [one for one in (*failing, *leaving) if not must_keep_running(one)]
+    victims = choose_failing_first(view, pod, groups, preferred) if preferred else ()
     if victims := victims or choose_victims(view, pod, groups):
-        first = victims[0]
-        advice = (
-            "Ask the owner to fix or stop what is failing. The same workload may also have healthy pods."
-            if all(one in failing for one in victims)
-            else "Wait for the workload to finish, or ask its owner to move or stop it, which may lose work."
-        )
+        staying = [one for one in victims if one.deletion_timestamp is None]
+        first = (staying or victims)[0]
         command = kubectl_command("describe pod", [first.name], f"--namespace={first.namespace}")
         look = f"To see what controls {first.name}, run: {command}"
         info = view.node(first.node_name)
         conditions = describe_conditions(info.node) if info else ()
+        advice = _advise_about(victims, failing)
         yield ProposedChange(
             cost=50,
             kind="pods gone",
             description=f"The room on node {first.node_name} is taken by {', '.join(map(key_of, victims))}",
-            instructions=" ".join((*describe_budgets(view, victims), *conditions, advice, look)),
+            instructions=" ".join((*describe_budgets(view, staying), *conditions, *advice, look)),
             apply=remove_pods(victims),
         )
+
+
+def _advise_about(victims: Sequence[Pod], failing: Sequence[Pod]) -> Iterator[str]:
+    staying = [one for one in victims if one.deletion_timestamp is None]
+    if leaving := [one.name for one in victims if one.deletion_timestamp is not None]:
+        yield (
+            f"Wait for {abbreviate(leaving, 4)}, which {'is' if len(leaving) == 1 else 'are'} already terminating. "
+            "A long grace period or a finalizer can delay that."
+        )
+        if not staying:
+            return
+        yield f"That leaves {abbreviate([one.name for one in staying], 4)}."
+    if all(one in failing for one in staying):
+        yield "Ask the owner to fix or stop what is failing. The same workload may also have healthy pods."
+    else:
+        yield "Wait for the workload to finish, or ask its owner to move or stop it, which may lose work."
 
 
 def describe_budgets(view: SchedulerView, pods: Sequence[Pod]) -> Iterator[str]:

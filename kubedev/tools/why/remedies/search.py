@@ -8,9 +8,10 @@ is an attempt, and an attempt that gets the pod scheduled becomes a remedy. If n
 extends the failed attempts with a second change, and then a third.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from typing import TypeVar
 
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
@@ -39,6 +40,10 @@ MAX_EXTENDED_ATTEMPTS = 6
 """The number of failed attempts that each round of the search extends with another change."""
 MAX_CANDIDATES = 24
 """The number of changes from `propose_changes` that are tested for each attempt, cheapest first."""
+_NODE_FACTS = ("uncordon", "taint gone", "node ready")
+"""The kinds of changes that only state a fact about a cordon or a taint. They don't count toward these limits."""
+
+_Item = TypeVar("_Item")
 
 
 @dataclass(frozen=True)
@@ -130,12 +135,25 @@ def find_remedies(
     start = Attempt((), view, pod, allow_preemption, precomputed=(decision, groups))
     remedies, failed = extend_attempts([start], start, decision, failing)
     while failed and len(failed[0].changes) < MAX_CHANGES:
-        if any(one.cost < LAST_RESORT_COST or len(one.changes) > 1 for one in remedies):
+        found = [one for one in remedies if one.cost < LAST_RESORT_COST or len(one.changes) > 1]
+        if not all(map(_needs_node_change, found)):
             break
-        new_remedies, failed = extend_attempts(failed[:MAX_EXTENDED_ATTEMPTS], start, decision, failing)
-        remedies += new_remedies
+        attempts = _shortlist(failed, MAX_EXTENDED_ATTEMPTS, _needs_node_change)
+        new_remedies, failed = extend_attempts(attempts, start, decision, failing)
+        remedies += (one for one in new_remedies if not (found and _needs_node_change(one)))
     unique = {frozenset(change.description for change in one.changes): one for one in reversed(remedies)}
-    return tuple(sorted(unique.values(), key=lambda one: one.cost)[:MAX_REMEDIES])
+    ranked = sorted(unique.values(), key=lambda one: one.cost)
+    return tuple(_shortlist(ranked, MAX_REMEDIES, _needs_node_change))
+
+
+def _needs_node_change(candidate: Attempt | Remedy) -> bool:
+    return any(change.kind in _NODE_FACTS for change in candidate.changes)
+
+
+def _shortlist(items: Sequence[_Item], limit: int, is_fact: Callable[[_Item], bool]) -> list[_Item]:
+    """Return the first `limit` items. For each of them that only states a fact, add the next one that doesn't."""
+    others = [index for index, one in enumerate(items) if not is_fact(one)][:limit]
+    return [one for index, one in enumerate(items) if index < limit or index in others]
 
 
 def remedies_for_gated_pod(view: SchedulerView, pod: Pod) -> tuple[Remedy, ...]:
@@ -176,22 +194,25 @@ def extend_attempts(
     seen: set[frozenset[ProposedChange]] = set()
     for attempt in attempts:
         groups = attempt.groups
-        proposed = propose_changes(attempt.view, attempt.pod, groups)
-        cheap = sorted(proposed, key=lambda change: change.cost)[:MAX_CANDIDATES]
+        proposed = sorted(propose_changes(attempt.view, attempt.pod, groups), key=lambda change: change.cost)
+        cheap = _shortlist(proposed, MAX_CANDIDATES, lambda change: change.kind in _NODE_FACTS)
         expensive = [*propose_removing_pods(attempt.view, attempt.pod, groups, failing)]
         if not attempt.changes:
             cheap += propose_stopping_old_pod_first(attempt.view, attempt.pod)
             expensive += propose_adding_node(attempt.view, attempt.pod)
+        skipped_kinds: Sequence[str] = ()
         for change in (*cheap, *expensive):
             combination = frozenset((*attempt.changes, change))
-            if combination in seen or change in attempt.changes:
+            if combination in seen or change in attempt.changes or change.kind in skipped_kinds:
                 continue
             seen.add(combination)
             after = attempt.and_then(change)
             if after.node:
                 remedies.append(build_remedy(start, decision, drop_unneeded_changes(start, after)))
                 if after.scheduled and (attempt.changes or change.kind == ADD_NODE_KIND):
-                    break  # one remedy from this attempt is enough
+                    if change.kind not in _NODE_FACTS:
+                        break  # one remedy from this attempt is enough
+                    skipped_kinds = _NODE_FACTS
             elif change.cost < LAST_RESORT_COST:
                 failed.append(after)
     return remedies, failed

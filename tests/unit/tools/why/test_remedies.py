@@ -187,3 +187,27 @@ def test_fix_that_adds_a_node_points_to_the_new_node(
 ) -> None:
     path = dump(tmp_path, node("a"), pod("web", "a", cpu="4"), pod("trainer", cpu="2"))
     assert "-> the new node" in run_why(path, capsys, "trainer")
+
+
+def test_cordoned_nodes_do_not_crowd_out_other_remedies(tmp_path):
+    busy = [node("a", gpu="8"), pod("neighbor", "a", gpu="4"), pod("p", gpu="8")]
+    cordoned = [node(f"idle-{number}", {"unschedulable": True}, gpu="8") for number in range(6)]
+    kinds = dict(offered(explain(dump(tmp_path, *busy, *cordoned))))
+    assert {"uncordon", "smaller request", "pods gone", "node more"} <= kinds.keys()
+
+
+def test_a_cordoned_node_does_not_end_the_search_for_two_changes_to_the_pod(tmp_path):
+    reserved = node("a", {"taints": [{"key": "team", "value": "ml", "effect": "NoSchedule"}]}, gpu="4")
+    path = dump(tmp_path, reserved, node("b", {"unschedulable": True}, gpu="8"), pod("p", gpu="8"))
+    assert {"uncordon", "toleration and smaller request"} <= dict(offered(explain(path))).keys()
+
+
+@pytest.mark.parametrize("leaving_from", ["a", "b"])
+def test_a_terminating_holder_is_named_before_one_that_would_have_to_be_stopped(tmp_path, leaving_from):
+    holders = {name: pod(f"holder-{name}", name, gpu="1") for name in "ab"}
+    holders[leaving_from]["metadata"]["deletionTimestamp"] = "2026-03-01T02:00:00Z"
+    path = dump(tmp_path, node("a", gpu="1"), node("b", gpu="1"), *holders.values(), pod("p", gpu="1"))
+    (remedy,) = (one for one in explain(path)["remedies"] if one["moves"][0]["kind"] == "pods gone")
+    assert remedy["node"] == leaving_from
+    assert "terminating" in remedy["moves"][0]["how"]
+    assert "owner" not in remedy["moves"][0]["how"]
