@@ -182,10 +182,10 @@ def _summarize(cluster: LoadedCluster, key: Key, pods: list[Pod]) -> SelectedWor
     elif wanted is not None and len(active) < wanted:
         lines.append(f"It should have {format_count(wanted, 'pod')}.")
         reported = sum(reported_pods(one.child("status")) for one in replica_sets or [fields])
-        if reported > len(active):
-            doubts.append(
-                f"{title} reports {format_count(reported, 'pod')}, but the input has {len(active)}."
-            )
+        # The status of these two kinds also counts pods that are terminating or have failed.
+        present = len(pods if kind in ("StatefulSet", "DaemonSet") else active)
+        if reported > present:
+            doubts.append(f"{title} reports {format_count(reported, 'pod')}, but the input has {present}.")
         if quotas := list(describe_exceeded_quotas(dump, _template_pod(fields, namespace))) if read else []:
             blocked_by, lines = "quota", [*lines, *(text for text, _ in quotas)]
             if not any(is_sure for _, is_sure in quotas):

@@ -224,3 +224,14 @@ def test_an_unknown_or_ambiguous_workload_is_an_error(why):
     assert (status, mentions(error, "jobs")) == (2, True)
     status, error = why([job(), stored(job(), namespace="research")], "job/tune")
     assert (status, mentions(error, "default", "research")) == (2, True)
+
+
+@pytest.mark.parametrize(("kind", "is_partial"), [("StatefulSet", False), ("ReplicaSet", True)])
+def test_only_some_kinds_count_a_terminating_pod_in_their_status(why, kind, is_partial):
+    spec = {"replicas": 2, "template": TEMPLATE}
+    objects = [
+        make(kind, "model", "apps/v1", spec=spec, status={"replicas": 2}),
+        owned(pod("model-0", "worker"), kind, "model"),
+        owned(pod("model-1", "worker"), kind, "model", deletionTimestamp="2026-03-01T02:00:00Z"),
+    ]
+    assert ("but the input has" in json.dumps(why(objects, f"{kind.lower()}/model")[1])) == is_partial
