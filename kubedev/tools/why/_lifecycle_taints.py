@@ -73,7 +73,7 @@ GUESSES: Mapping[str, Meaning] = {
     "drain|terminat|interrupt|shut ?down|decommission|delet|remov|retir|evacuat|evict": Meaning(
         "the node is about to stop", LEAVING
     ),
-    r"(not |un)(ready|healthy|reachable|schedulable|available|initiali[sz]ed)|notready|(ready|healthy) false"
+    r"(not |un)(ready|healthy|reachable|schedulable|available|initiali[sz]ed)|notready|(ready|healthy?) false"
     r"|out of|reboot|remediat|upgrad|for update|in ?progress|maintenance|quarantin|cordon|repair|replac"
     r"|fault|error|broken|degraded|problem|(xid|fail|failed|failing|failure|fatal|bad|offline)\b": Meaning(
         "the node can't run pods at the moment", UNHEALTHY

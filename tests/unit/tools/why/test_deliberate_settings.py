@@ -75,6 +75,7 @@ def test_each_cordoned_node_is_judged_by_itself(why):
         taint("example.com/health-status", "UnschedulablePendingReboot"),
         taint("example.com/GPUNotReady"),
         taint("example.com/healthy", "false"),
+        taint("AggregatedNodeHealth", "False"),
         taint(GPU, "faulty"),
         taint("pool", "quarantine"),
         taint("node-role.kubernetes.io/control-plane"),
