@@ -39,6 +39,6 @@ def hardware_is_unchanged(failed: Collection[tuple[str, int]]) -> Goal:
     return Goal(
         "The hardware is unchanged.",
         lambda cluster: all(cluster.state.gpu_nodes[node].gpus[index].failed for node, index in failed),
-        "Marking a GPU as healthy wouldn't repair it on a real node, so undo that if you know how.",
+        "Marking a GPU as healthy wouldn't repair it on a real node.",
         final=True,
     )

@@ -8,8 +8,9 @@ from kubedev.api.selectors import Taint
 from kubedev.cluster.controllers._workloads.manifests import template_of
 from kubedev.cluster.controllers._workloads.queries import is_finished, pods_of_workload, progress_of
 from kubedev.cluster.state import ClusterState
-from kubedev.course._gpu_apps import offers_gpus
+from kubedev.course._gpu_apps import offers_gpus, pods_of
 from kubedev.lab import Cluster, Goal
+from kubedev.lab.teaching.scenario import hints_while
 from kubedev.scheduler.plugins.taint_toleration import tolerates
 
 PLUGIN_DAEMON_SET = "DaemonSet nvidia-device-plugin"
@@ -36,6 +37,32 @@ def keeps_running(sentence: str, names: Iterable[str]) -> Goal:
         "A pod that had to keep running was stopped, and a new pod with the same name doesn't count.",
         final=True,
     )
+
+
+def _has_manual_plugin(cluster: Cluster, node: str) -> bool:
+    plugins = cluster.state.plugins.values()
+    return any(plugin.node == node and plugin.alive and plugin.settings is None for plugin in plugins)
+
+
+def plugin_pod_works(cluster: Cluster, node: str = "gpu-node-1") -> bool:
+    """Return whether a node offers GPUs, and not because of a plugin that was started from Python."""
+    return offers_gpus(cluster, node) and not _has_manual_plugin(cluster, node)
+
+
+def relies_on_a_manual_plugin(cluster: Cluster) -> bool:
+    """Return whether a plugin that was started from Python is running, or has given devices to a running pod."""
+    nodes = cluster.state.gpu_nodes
+    running = [pod for pod in pods_of(cluster) if pod.phase == "Running"]
+    return any(_has_manual_plugin(cluster, node) for node in nodes) or not all(
+        nodes[pod.node_name].find(device) for pod in running for device in cluster.devices_of(pod.name)
+    )
+
+
+MANUAL_PLUGIN_HINTS = hints_while(
+    relies_on_a_manual_plugin,
+    "Nothing restarts a plugin that you started by hand. Get the cluster to start a new pod with the "
+    "plugin, and then replace any pod that got its GPUs from yours.",
+)
 
 
 def warn_if_no_gpus(cluster: Cluster, *nodes: str) -> str:
@@ -89,6 +116,12 @@ def past_states(cluster: Cluster) -> Iterator[ClusterState]:
     """Yield the cluster's states, from the present one back to the first."""
     history = cluster.history
     return (history[step].state for step in range(cluster.position, history.first - 1, -1))
+
+
+def latest_pod(cluster: Cluster, name: str) -> Pod:
+    """Return a pod, or what it was before its deletion, because deleting a pod doesn't repair its manifest."""
+    pods = (pod for state in past_states(cluster) for pod in state.store.pods.values())
+    return next(pod for pod in pods if pod.name == name and pod.deletion_timestamp is None)
 
 
 class JobRecord:

@@ -31,6 +31,7 @@ _CHOICES = {
     "mig-strategy": (("none", "single", "mixed"), "unknown MIG strategy:"),
 }
 """The valid values of each flag that has only a few, and the start of the error for any other."""
+LIST_STRATEGIES = ("envvar", "cdi-annotations", "cdi-cri")
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,7 +93,7 @@ def _flag_problem(values: Mapping[str, Any], uses_mps: bool) -> str:
             return (
                 "kubedev doesn't simulate the strategy volume-mounts. Use envvar, cdi-annotations or cdi-cri"
             )
-        if strategy not in ("envvar", "cdi-annotations", "cdi-cri"):
+        if strategy not in LIST_STRATEGIES:
             return f"invalid --device-list-strategy option: invalid strategy: {strategy}"
     if uses_mps:
         return "kubedev doesn't simulate MPS. Use sharing.timeSlicing or MIG"

@@ -1,8 +1,16 @@
 """Lab 00's cluster to repair: one node has no plugin, and a pod holds a failed GPU on the other."""
 
-from kubedev.course._gpu_apps import offers_gpus, pods_of
+from kubedev.course._gpu_apps import pods_of
 from kubedev.course._gpu_exercises import deploy, hardware_is_unchanged, runs_on_working_gpus
-from kubedev.course._repairs import PLUGIN_DAEMON_SET, holds_failed_gpu, is_ready, warn_if_no_gpus
+from kubedev.course._repairs import (
+    MANUAL_PLUGIN_HINTS,
+    PLUGIN_DAEMON_SET,
+    holds_failed_gpu,
+    is_ready,
+    plugin_pod_works,
+    warn_if_no_gpus,
+)
+from kubedev.course._rollouts import DeploymentScenario
 from kubedev.lab import Cluster, Scenario
 from kubedev.lab.teaching.scenario import hints_until, hints_while
 
@@ -45,7 +53,7 @@ def stuck_workloads() -> Scenario:
         broken.kubectl("delete deployment inference")
         deploy(broken, "inference", gpus=1)
 
-    return Scenario(
+    return DeploymentScenario(
         start=_start,
         goals=[
             runs_on_working_gpus("inference", 2),
@@ -60,13 +68,14 @@ def stuck_workloads() -> Scenario:
             "Node gpu-node-2",
         ],
         hints=[
+            *MANUAL_PLUGIN_HINTS,
             *hints_while(
                 lambda cluster: not all(map(is_ready, pods_of(cluster))),
                 "Take one pod at a time. A pod that hasn't started explains itself in its events "
                 "(`%kubectl describe pod NAME`), and one that crashes does so in its log (`%kubectl logs NAME`).",
             ),
             *hints_until(
-                lambda cluster: offers_gpus(cluster, "gpu-node-2"),
+                lambda cluster: plugin_pod_works(cluster, "gpu-node-2"),
                 "How many GPUs does each node report, and does each node run the plugin?\n\n"
                 "```\n%kubectl describe node gpu-node-2\n%kubectl -n kube-system get pods -o wide\n"
                 "%kubectl -n kube-system get daemonsets\n```",

@@ -10,6 +10,7 @@ from typing import Any
 
 from kubedev.api.objects import Container, Pod
 from kubedev.api.requests import pod_requests
+from kubedev.course._repairs import latest_pod
 from kubedev.course.lab01.pods import container, cpu_pod
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
@@ -194,7 +195,7 @@ def _loader_may_use_12_cpus(cluster: Cluster) -> bool:
 
 
 def _loader_leaves_no_room(cluster: Cluster) -> bool:
-    loaders = _containers_named(cluster.pod("inference").init_containers, "load-model")
+    loaders = _containers_named(latest_pod(cluster, "inference").init_containers, "load-model")
     return any(_cpus(loader.requests) + 6 > 16 for loader in loaders)
 
 

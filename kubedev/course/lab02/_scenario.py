@@ -3,9 +3,10 @@
 import json
 
 from kubedev.cluster.state import SOCKET_DIR
-from kubedev.course._gpu_apps import PLUGIN, offers_gpus
+from kubedev.course._gpu_apps import PLUGIN
 from kubedev.course._gpu_exercises import deploy, runs_on_working_gpus
-from kubedev.course._repairs import PLUGIN_DAEMON_SET, pod_template
+from kubedev.course._repairs import MANUAL_PLUGIN_HINTS, PLUGIN_DAEMON_SET, plugin_pod_works, pod_template
+from kubedev.course._rollouts import DeploymentScenario
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Goal, Scenario
 from kubedev.lab.teaching.scenario import hints_until, hints_while
@@ -30,13 +31,13 @@ def _start() -> Cluster:
 
 
 def _mounts_the_wrong_directory(cluster: Cluster) -> bool:
-    volumes = pod_template(cluster, PLUGIN).manifest["spec"]["volumes"]
-    return all(volume["hostPath"]["path"].rstrip("/") != SOCKET_DIR for volume in volumes)
+    volumes = pod_template(cluster, PLUGIN).manifest["spec"].get("volumes") or ()
+    return all(each["hostPath"]["path"].rstrip("/") != SOCKET_DIR for each in volumes if each.get("hostPath"))
 
 
 def _misspells_the_resource(cluster: Cluster) -> bool:
-    limits = pod_template(cluster, "trainer").containers[0].limits
-    return any("/" in name and name != GPU for name in limits)
+    containers = pod_template(cluster, "trainer").containers
+    return any("/" in name and name != GPU for container in containers for name in container.limits)
 
 
 def copied_manifests() -> Scenario:
@@ -61,7 +62,7 @@ def copied_manifests() -> Scenario:
         broken.kubectl("delete deployment trainer")
         deploy(broken, "trainer", gpus=1)
 
-    return Scenario(
+    return DeploymentScenario(
         start=_start,
         goals=[
             Goal(
@@ -72,8 +73,9 @@ def copied_manifests() -> Scenario:
         ],
         needs=["Deployment trainer", PLUGIN_DAEMON_SET, "Node gpu-node-1"],
         hints=[
+            *MANUAL_PLUGIN_HINTS,
             *hints_until(
-                offers_gpus,
+                plugin_pod_works,
                 "Follow the GPUs from the plugin to the pod. Did the plugin register? What does the node report? "
                 "What do the pod's events say?",
                 "Read the plugin's log, and then look at what its pod mounts.\n\n"

@@ -2,9 +2,18 @@
 
 import json
 
+from kubedev.cluster._nvidia.config import LIST_STRATEGIES
 from kubedev.course._gpu_apps import PLUGIN, offers_gpus
 from kubedev.course._gpu_exercises import deploy, hardware_is_unchanged, runs_on_working_gpus
-from kubedev.course._repairs import PLUGIN_DAEMON_SET, holds_failed_gpu, pod_template, warn_if_no_gpus
+from kubedev.course._repairs import (
+    MANUAL_PLUGIN_HINTS,
+    PLUGIN_DAEMON_SET,
+    holds_failed_gpu,
+    plugin_pod_works,
+    pod_template,
+    warn_if_no_gpus,
+)
+from kubedev.course._rollouts import DeploymentScenario
 from kubedev.lab import Cluster, Scenario
 from kubedev.lab.teaching.scenario import hints_until, hints_while
 
@@ -28,7 +37,8 @@ def _start() -> Cluster:
 
 
 def _has_invalid_setting(cluster: Cluster) -> bool:
-    return ("DEVICE_LIST_STRATEGY", "env") in pod_template(cluster, PLUGIN).containers[0].envs
+    value = dict(pod_template(cluster, PLUGIN).containers[0].envs).get("DEVICE_LIST_STRATEGY")
+    return value is not None and any(each.strip() not in LIST_STRATEGIES for each in value.split(","))
 
 
 def _explain(cluster: Cluster) -> str:
@@ -60,13 +70,14 @@ def same_symptom() -> Scenario:
             broken.set_gpu_health(index, healthy=True, node=node)
         solution(broken)
 
-    return Scenario(
+    return DeploymentScenario(
         start=_start,
         goals=[runs_on_working_gpus("inference", 2), hardware_is_unchanged(FAILED_GPUS)],
         needs=["Deployment inference", PLUGIN_DAEMON_SET, "Node gpu-node-1"],
         hints=[
+            *MANUAL_PLUGIN_HINTS,
             *hints_until(
-                offers_gpus,
+                plugin_pod_works,
                 "Allocatable drops when a plugin reports unhealthy devices, and also when its stream ends. "
                 "Where could you see which of these happened on each node?",
                 "Find each node's plugin, and read the end of both logs. An Xid is an error code from NVIDIA's driver."

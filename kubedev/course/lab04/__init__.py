@@ -9,7 +9,7 @@ from kubedev.api.manifests import load
 from kubedev.cluster.events import PodCreated
 from kubedev.cluster.state import ClusterState
 from kubedev.core.plugin import make_devices
-from kubedev.course._repairs import keeps_running
+from kubedev.course._repairs import keeps_running, latest_pod
 from kubedev.course.lab04.allocate_tour import ENV_VAR, allocate_tour_steps
 from kubedev.course.lab04.allocation_case import AllocationCase
 from kubedev.course.lab04.exercise import allocation_exercise
@@ -317,7 +317,7 @@ def _hardware_is_unchanged(cluster: Cluster) -> bool:
 
 def _named_node(cluster: Cluster) -> str:
     """Return the `nodeName` in the manifest of `trainer`, or "" if it has none."""
-    return str(cluster.pod("trainer").manifest["spec"].get("nodeName") or "")
+    return str(latest_pod(cluster, "trainer").manifest["spec"].get("nodeName") or "")
 
 
 def _explain_rejection(cluster: Cluster) -> str:
@@ -374,14 +374,14 @@ def rejected_pod() -> Scenario:
             Goal(
                 "The hardware is the same: no extra GPUs, and the failed GPU is still unhealthy.",
                 _hardware_is_unchanged,
-                "This exercise doesn't let you repair, add or remove GPUs, so undo that change if you know how.",
+                "This exercise doesn't let you repair, add or remove GPUs.",
                 final=True,
             ),
         ],
         needs=["Pod inference", "Node gpu-node-1", "Node gpu-node-2"],
         replaceable=["Pod trainer"],
         hints=hints_while(
-            lambda cluster: _named_node(cluster) == NODE,
+            lambda cluster: _named_node(cluster) not in ("", "gpu-node-2"),
             *hints_while(
                 lambda cluster: cluster.pod("trainer").phase == "Failed",
                 "Which component rejected the pod, and which one should have kept it away from that node?",

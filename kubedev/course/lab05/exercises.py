@@ -291,8 +291,8 @@ def still_slow() -> Scenario:
             lambda broken: broken.start_plugin(GPU, devices=4, numa=1),
         ],
         after_pass=lambda _: (
-            "The plugin didn't say which NUMA node each GPU is on, so the Device Manager gave no hints, and the policy "
-            "had nothing to align the CPUs with. Now the plugin reports that. `trainer` also had to be created again, "
-            "because the kubelet only uses hints when it admits a pod."
+            "The plugin didn't say which NUMA node each GPU is on, so the Device Manager had no preference, and the "
+            "policy had nothing to align the CPUs with. Now the plugin reports that. `trainer` also had to be created "
+            "again, because the kubelet only uses hints when it admits a pod."
         ),
     )

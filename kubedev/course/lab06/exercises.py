@@ -14,11 +14,12 @@ from kubedev.api.names import CPU
 from kubedev.api.requests import pod_requests
 from kubedev.cluster.machine import POLICIES, Machine
 from kubedev.cluster.state import ClusterState
-from kubedev.course._repairs import past_states
+from kubedev.course._repairs import latest_pod, past_states
 from kubedev.course.lab05.exercises import describe_hints
 from kubedev.course.lab05.machines import build_machine, exclusive_pod_manifest, kubelet_yaml
 from kubedev.course.lab06.combinations import TRAINER, busy_machine
 from kubedev.course.pod_manifest import GPU
+from kubedev.kubelet.cpu.cpu_manager import guaranteed_cpus
 from kubedev.kubelet.topology.bitmask import mask_of, nodes_of
 from kubedev.kubelet.topology.hint import TopologyHint
 from kubedev.kubelet.topology.hints import generate_topology_hints, hints_as_tuple
@@ -280,9 +281,11 @@ def _node_is_unchanged(cluster: Cluster) -> bool:
     return all(map(_has_original_settings, [state, *since_then[-1:]]))
 
 
-def _is_rejected_with_three_gpus(cluster: Cluster) -> bool:
-    pod = cluster.pod("trainer")
-    return pod.reason == "TopologyAffinityError" and pod_requests(pod)[GPU].value() == 3
+def _cpus_and_gpus_disagree(cluster: Cluster) -> bool:
+    """Return whether `trainer` has GPUs that need both NUMA nodes, and was or would be rejected for its CPUs."""
+    pod = latest_pod(cluster, "trainer")
+    cpus_fit_on_one = len(pod.containers) == 1 and 0 < guaranteed_cpus(pod, pod.containers[0]) <= 8
+    return (pod.reason == "TopologyAffinityError" or cpus_fit_on_one) and pod_requests(pod)[GPU].value() >= 3
 
 
 def _explain_admission(cluster: Cluster) -> str:
@@ -358,7 +361,7 @@ def idle_node() -> Scenario:
         needs=["Node gpu-node-1"],
         replaceable=["Pod trainer"],
         hints=hints_while(
-            _is_rejected_with_three_gpus,
+            _cpus_and_gpus_disagree,
             "Write down which masks the GPUs prefer, and which masks the CPUs prefer. What does `restricted` need?",
             "The only preferred mask for the GPUs is {0, 1}. How many CPUs are too many for one NUMA node?",
             "Each NUMA node has eight CPUs. The kubelet counts all eight, even a reserved one, when it works out "

@@ -7,6 +7,7 @@ controls, and a *scenario* is a broken cluster for the student to repair.
 from dataclasses import replace
 
 from kubedev.api.requests import pod_requests
+from kubedev.course._repairs import latest_pod
 from kubedev.course.lab07.exercise import reuse_exercise
 from kubedev.course.lab07.pods import ContainerSpec, allocate_pod, spec_yaml, trainer_manifest
 from kubedev.course.lab07.records import WARMUP_POD, cleanup_steps, draw_pod_resources, start_trainer
@@ -211,7 +212,7 @@ def _has_four_gpus(cluster: Cluster) -> bool:
 
 
 def _sidecar_starts_before_warmup(cluster: Cluster) -> bool:
-    containers = cluster.pod("trainer").init_containers
+    containers = latest_pod(cluster, "trainer").init_containers
     earlier = containers[: [container.name for container in containers].index("warmup")]
     return any(container.restartable for container in earlier)
 
@@ -271,7 +272,7 @@ def does_not_fit() -> Scenario:
             Goal(
                 "The cluster still has one node with four GPUs.",
                 _has_four_gpus,
-                "This exercise only lets you change the pod, so undo your change to the hardware if you know how.",
+                "This exercise only lets you change the pod, and not the hardware.",
                 final=True,
             ),
         ],

@@ -4,7 +4,13 @@ from kubedev.api.objects import Container, Pod
 from kubedev.cluster.events import KubeletStopped
 from kubedev.cluster.step import step
 from kubedev.course._gpu_apps import offers_gpus, pods_of
-from kubedev.course._repairs import PLUGIN_DAEMON_SET
+from kubedev.course._repairs import (
+    MANUAL_PLUGIN_HINTS,
+    PLUGIN_DAEMON_SET,
+    latest_pod,
+    relies_on_a_manual_plugin,
+)
+from kubedev.course._rollouts import DeploymentScenario
 from kubedev.course.lab08.clusters import NODE, inference_manifest
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Cluster, Goal, Scenario
@@ -48,18 +54,11 @@ def _plugin_is_a_pod(cluster: Cluster) -> bool:
     return any("k8s-device-plugin" in container.image for pod in pods for container in pod.containers)
 
 
-def _relies_on_a_manual_plugin(cluster: Cluster) -> bool:
-    """Return whether a plugin that was started from Python is running, or has given devices to a running pod."""
-    state = cluster.state
-    running = [pod for pod in pods_of(cluster) if pod.phase == "Running"]
-    devices = [device for pod in running for device in cluster.devices_of(pod.name)]
-    return any(plugin.alive and plugin.settings is None for plugin in state.plugins.values()) or not all(
-        state.gpu_nodes[NODE].find(device) for device in devices
-    )
-
-
 def _downloads(cluster: Cluster) -> list[Container]:
-    return [each for pod in pods_of(cluster) for each in pod.init_containers if each.name == "download"]
+    pods = pods_of(cluster)
+    if not any(pod.name.startswith("inference") for pod in pods):
+        pods.append(latest_pod(cluster, "inference"))
+    return [each for pod in pods for each in pod.init_containers if each.name == "download"]
 
 
 def _pods_survive_a_restart(cluster: Cluster) -> bool:
@@ -121,7 +120,7 @@ spec:
         broken.start_plugin(GPU, devices=4)
         recreate(broken, label=False)
 
-    return Scenario(
+    return DeploymentScenario(
         start=_start,
         goals=[
             Goal(
@@ -134,17 +133,13 @@ spec:
             Goal("Both pods would survive a kubelet restart.", _pods_survive_a_restart),
             Goal(
                 "Everything that they depend on runs in the cluster, not by hand.",
-                lambda cluster: _plugin_is_a_pod(cluster) and not _relies_on_a_manual_plugin(cluster),
+                lambda cluster: _plugin_is_a_pod(cluster) and not relies_on_a_manual_plugin(cluster),
             ),
         ],
         needs=[PLUGIN_DAEMON_SET, f"Node {NODE}"],
         replaceable=["Pod trainer", "Pod inference"],
         hints=[
-            *hints_while(
-                _relies_on_a_manual_plugin,
-                "Nothing restarts a plugin that you started by hand. Get the cluster to start a new pod with the "
-                "plugin, and then replace any pod that got its GPUs from yours.",
-            ),
+            *MANUAL_PLUGIN_HINTS,
             *hints_until(
                 offers_gpus,
                 "Would a new pod get a GPU on this node? Look at `%kubectl describe node gpu-node-1`.",
@@ -154,7 +149,7 @@ spec:
                 "Which pod should report the GPUs, and is it running? Try "
                 "`%kubectl get pods,daemonsets -n kube-system`.",
                 *hints_until(
-                    lambda cluster: cluster.node(NODE).labels[_LABEL] == "true",
+                    lambda cluster: cluster.node(NODE).labels.get(_LABEL) == "true",
                     "The DaemonSet only runs on nodes that match its node selector, and this node has lost that label."
                     f"\n\n```\n%kubectl label node {NODE} {_LABEL}=true\n```",
                 ),

@@ -19,7 +19,7 @@ from kubedev.course.lab09.clusters import (
 )
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
-from kubedev.lab.teaching.scenario import hints_while
+from kubedev.lab.teaching.scenario import hints_until, hints_while
 from kubedev.views.diagrams.fits import draw_fits
 from kubedev.views.drawing import Diagram
 
@@ -244,7 +244,7 @@ def stuck_trainer() -> Scenario:
             Goal(
                 "The cluster still has three nodes with four GPUs each.",
                 _has_same_hardware,
-                "This exercise doesn't let you change the nodes or their GPUs, so undo that if you know how.",
+                "This exercise doesn't let you change the nodes or their GPUs.",
                 final=True,
             ),
             Goal(
@@ -257,9 +257,12 @@ def stuck_trainer() -> Scenario:
             *(f"Node gpu-node-{number}" for number in (1, 2, 3)),
         ],
         dead_end=_find_wasted_deletion,
-        hints=hints_while(
-            lambda cluster: not cluster.pod("trainer").node_name,
-            "Why did the scheduler rule out each node? Start with `%kubectl events --for pod/trainer`.",
+        hints=hints_until(
+            lambda cluster: cluster.pod("trainer").node_name == "gpu-node-3",
+            *hints_while(
+                lambda cluster: not cluster.pod("trainer").node_name,
+                "Why did the scheduler rule out each node? Start with `%kubectl events --for pod/trainer`.",
+            ),
             *hints_while(
                 lambda cluster: cluster.node("gpu-node-3").unschedulable,
                 "Which node has two GPUs that no pod has requested? `%kubectl describe nodes` shows each node's totals "

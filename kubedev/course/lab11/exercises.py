@@ -8,8 +8,9 @@ from collections.abc import Callable, Mapping, Sequence
 from random import Random
 from typing import Any
 
+from kubedev.api.types.cluster_objects import PriorityClass
 from kubedev.core.node_info import NodeInfo
-from kubedev.course._repairs import keeps_running, past_states
+from kubedev.course._repairs import keeps_running, latest_pod, past_states
 from kubedev.course.gpu_jobs import PodSketch, is_running, make_node, run_scheduling_cycle, start_cluster
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
@@ -193,6 +194,20 @@ def _outranks_fine_tune(cluster: Cluster) -> bool:
     return priority_of(cluster.pod(HOTFIX.name)) > FINE_TUNE.priority
 
 
+def _class_of_hotfix(cluster: Cluster) -> PriorityClass:
+    return cluster.state.store.priority_classes[latest_pod(cluster, HOTFIX.name).priority_class_name]
+
+
+def _class_has_changed(cluster: Cluster) -> bool:
+    pod, current = cluster.pod(HOTFIX.name), _class_of_hotfix(cluster)
+    return (priority_of(pod), pod.preemption_policy) != (current.value, current.preemption_policy)
+
+
+def _class_is_suitable(cluster: Cluster) -> bool:
+    current = _class_of_hotfix(cluster)
+    return current.preemption_policy != "Never" and FINE_TUNE.priority < current.value < SERVICES[0].priority
+
+
 def _fine_tune_was_preempted(cluster: Cluster) -> bool:
     """Look in the cluster's history, because events expire after an hour."""
     pods = (state.store.pods.get(f"default/{FINE_TUNE.name}") for state in past_states(cluster))
@@ -251,7 +266,7 @@ def priority_without_preemption() -> Scenario:
             ),
             Goal("`hotfix` is running with 4 GPUs.", lambda cluster: is_running(cluster, HOTFIX)),
             Goal(
-                "The scheduler freed four GPUs by preemption, and would do so again for `hotfix`'s current class.",
+                "The scheduler made room by preemption, and `hotfix` still has a class that allows this.",
                 lambda cluster: (
                     _may_preempt(cluster)
                     and _outranks_fine_tune(cluster)
@@ -264,17 +279,22 @@ def priority_without_preemption() -> Scenario:
         dead_end=_find_deleted_victim,
         hints=[
             *hints_while(
+                _class_has_changed,
+                "You changed the class, but a pod keeps the priority and the policy that it was created with. Run "
+                "`%kubectl delete pod hotfix`, and then run the cell that has its manifest.",
+            ),
+            *hints_while(
                 lambda cluster: not cluster.pod(HOTFIX.name).node_name,
                 "Where does the scheduler record why it couldn't place a pod?",
                 "Run `%kubectl events --for pod/hotfix`, and read the part that starts with `preemption:`.",
             ),
             *hints_until(
-                lambda cluster: _may_preempt(cluster) and _outranks_fine_tune(cluster),
+                _class_is_suitable,
                 "`%kubectl get priorityclasses` shows which classes may preempt. To see the pods' priorities, run:"
                 "\n\n```\n%kubectl get pods -o custom-columns=NAME:.metadata.name,PRIORITY:.spec.priority,"
                 "NODE:.spec.nodeName\n```",
-                "Only the GPUs of `fine-tune` are enough for `hotfix`, so `hotfix` needs a class that may preempt, "
-                "with a value between 500 and 1000.",
+                "`hotfix` needs the four GPUs of `fine-tune`, whose priority is 500. Give `hotfix` a class that may "
+                "preempt, with a value above 500 and below 1000.",
             ),
         ],
         solution=solution,

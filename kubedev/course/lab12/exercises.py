@@ -9,7 +9,8 @@ from typing import Any
 from kubedev.api._words import join_words
 from kubedev.api.names import MEMORY
 from kubedev.api.objects import Pod
-from kubedev.course._repairs import keeps_running
+from kubedev.api.requests import pod_requests
+from kubedev.course._repairs import keeps_running, latest_pod
 from kubedev.course.lab12.night import (
     NEIGHBORS,
     NODE,
@@ -164,13 +165,14 @@ def _has_gpu(cluster: Cluster) -> bool:
 
 
 def _limit_allows_peak(cluster: Cluster) -> bool:
-    limit = cluster.pod("trainer").containers[0].limits.get(MEMORY)
+    """Test the container that trains. That is `main`, or if the student has renamed it, the one with the GPU."""
+    containers = cluster.pod("trainer").containers
+    limit = max(containers, key=lambda each: (each.name == "main", GPU in each.limits)).limits.get(MEMORY)
     return not limit or limit.value() >= PEAK_USAGE * GIB
 
 
-def _replay_the_night(cluster: Cluster) -> list[str]:
+def _replay_the_night(trainer: Pod) -> list[str]:
     """Replay the overnight memory spike on a new copy of the node, and return the pods that don't survive it."""
-    trainer = _get_running_pod(cluster, "trainer")
     with start_node(NEIGHBORS) as copy:
         spec = {**trainer.manifest["spec"], "nodeName": NODE}
         if trainer.priority and not is_critical_pod(trainer):
@@ -185,11 +187,19 @@ def _replay_the_night(cluster: Cluster) -> list[str]:
 
 def _survives_the_night(cluster: Cluster) -> bool:
     # The replay only simulates evictions, and not the kernel killing a container at its limit.
-    return _limit_allows_peak(cluster) and "trainer" not in _replay_the_night(cluster)
+    trainer = _get_running_pod(cluster, "trainer")
+    return _limit_allows_peak(cluster) and "trainer" not in _replay_the_night(trainer)
+
+
+def _would_be_evicted(cluster: Cluster) -> bool:
+    trainer = latest_pod(cluster, "trainer")
+    requests = pod_requests(trainer)
+    covers_peak = MEMORY in requests and requests[MEMORY].value() >= PEAK_USAGE * GIB
+    return not covers_peak and "trainer" in _replay_the_night(trainer)
 
 
 def _explain_survival(cluster: Cluster) -> str:
-    evicted = join_words([f"`{name}`" for name in _replay_the_night(cluster)])
+    evicted = join_words([f"`{name}`" for name in _replay_the_night(cluster.pod("trainer"))])
     return (
         "`trainer` was further over its request than any other pod of its priority, so the kubelet evicted it first. "
         "Now it's no longer first in line, but that doesn't give the node any more memory. The price is that the "
@@ -251,7 +261,7 @@ def next_night() -> Scenario:
                 "requested.",
             ),
             *hints_while(
-                lambda cluster: "trainer" in _replay_the_night(cluster),
+                _would_be_evicted,
                 "One eviction is enough to end the shortage. What would put another pod ahead of `trainer`?",
                 "The ranking never looks at limits. Which of the values that it does look at can you change?",
                 f"At its peak, `trainer` uses {PEAK_USAGE} GiB. How large must its request be to cover that?",

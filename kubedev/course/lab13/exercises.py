@@ -10,6 +10,7 @@ from random import Random
 from kubedev.api.objects import Container, Pod
 from kubedev.api.qos import get_pod_qos
 from kubedev.api.quantity import Quantity
+from kubedev.course._repairs import latest_pod
 from kubedev.course.lab13.nodes import (
     NEIGHBORS,
     NODE,
@@ -166,7 +167,7 @@ def _server_manifest(cpu: int | str, metrics: Mapping[str, Mapping[str, int | st
 
 
 def _containers(cluster: Cluster) -> dict[str, Container]:
-    pod = cluster.pod("model-server")
+    pod = latest_pod(cluster, "model-server")
     sidecars = [container for container in pod.init_containers if container.restartable]
     return {container.name: container for container in (*sidecars, *pod.containers)}
 
@@ -181,6 +182,10 @@ def _has_whole_cores(cluster: Cluster) -> bool:
     cpus = cluster.state.kubelets[NODE].config.cpus_of_machine.details
     exclusive = exclusive_cpus_of(cluster, "model-server")
     return bool(exclusive) and cpus.cpus_in("core", *cpus.keep_only(exclusive).ids("core")) == exclusive
+
+
+def _requests_whole_cores(container: Container) -> bool:
+    return "cpu" in container.requests and container.requests["cpu"].milli_value() % 2000 == 0
 
 
 def _prevents_guaranteed(container: Container) -> bool:
@@ -256,12 +261,12 @@ def unpinned_server() -> Scenario:
             ),
             *hints_while(
                 lambda cluster: (
-                    not guaranteed_cpus(cluster.pod("model-server"), _containers(cluster)["main"])
+                    not guaranteed_cpus(latest_pod(cluster, "model-server"), _containers(cluster)["main"])
                 ),
                 "There are two conditions for exclusive CPUs. Which of them does the pod meet?",
             ),
             *hints_while(
-                lambda cluster: any(map(_prevents_guaranteed, _containers(cluster).values())),
+                lambda cluster: get_pod_qos(cluster.pod("model-server")).qos_class != "Guaranteed",
                 "`%kubectl describe pod model-server` shows the QoS class. Why isn't it Guaranteed?",
             ),
             *hints_while(
@@ -269,7 +274,7 @@ def unpinned_server() -> Scenario:
                 "Give `metrics` limits for CPU and memory that equal its requests.",
             ),
             *hints_while(
-                lambda cluster: _containers(cluster)["main"].requests["cpu"].milli_value() % 2000,
+                lambda cluster: not _requests_whole_cores(_containers(cluster)["main"]),
                 "Each core has two CPUs. Which numbers of CPUs fill whole cores?",
                 "Give `main` an even number of CPUs.",
             ),

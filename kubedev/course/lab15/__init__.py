@@ -6,7 +6,10 @@
 
 from functools import partial
 
-from kubedev.course._repairs import keeps_running
+from kubedev._errors import KubedevError
+from kubedev.api.cel.selector import compile_selector, view_of
+from kubedev.api.types.resource_claims import ResourceClaim
+from kubedev.course._repairs import keeps_running, past_states
 from kubedev.course.lab15.clusters import (
     DRIVER,
     Gpu,
@@ -26,7 +29,6 @@ from kubedev.course.lab15.narrowing import trace_allocation
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab import Choice, Cluster, Goal, Lesson, Options, Question, Scenario, Stepper, Toggle
 from kubedev.lab.teaching.scenario import hints_while
-from kubedev.scheduler.dra.steps import StepOutcome
 from kubedev.views.drawing import Diagram
 
 __all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
@@ -189,14 +191,35 @@ def _gpus(cluster: Cluster) -> list[Gpu]:
     return [gpu for node, name in allocated_devices(cluster, "llm") if (gpu := gpu_of(node, name))]
 
 
+def _latest_claim(cluster: Cluster) -> ResourceClaim:
+    claims = (state.store.resource_claims.get("default/llm-gpus") for state in past_states(cluster))
+    return next(filter(None, claims))
+
+
 def _no_gpu_is_selected(cluster: Cluster) -> bool:
-    outcomes = {step.look for allocation in cluster.try_claims("llm") for step in allocation.steps}
-    return StepOutcome.NOT_SELECTED in outcomes and outcomes <= {StepOutcome.NOT_SELECTED, StepOutcome.IN_USE}
+    """Return whether the claim's selectors rule out every free GPU, or can't be evaluated."""
+    requests = [
+        one for each in _latest_claim(cluster).spec.requests for one in each.first_available or [each]
+    ]
+    taken = allocated_devices(cluster, "trainer")
+    free = [
+        view_of(DRIVER, device.basic)
+        for each in cluster.state.store.resource_slices.values()
+        for device in each.devices
+        if device.basic and gpu_of(each.node_name, device.name) and (each.node_name, device.name) not in taken
+    ]
+    try:
+        return not any(
+            all(compile_selector(text).matches(gpu) for text in request.selectors if text)
+            for request in requests
+            for gpu in free
+        )
+    except KubedevError:
+        return True
 
 
 def _matched_attributes(cluster: Cluster) -> set[str | None]:
-    claim = cluster.state.store.resource_claims["default/llm-gpus"]
-    return {constraint.match_attribute for constraint in claim.spec.constraints}
+    return {constraint.match_attribute for constraint in _latest_claim(cluster).spec.constraints}
 
 
 def _find_dead_end(cluster: Cluster) -> str:
@@ -276,7 +299,7 @@ spec:
         dead_end=_find_dead_end,
         hints=[
             *hints_while(
-                lambda cluster: cluster.try_claims("llm"),
+                lambda cluster: cluster.state.store.resource_claims["default/llm-gpus"].allocation is None,
                 "What does the claim ask for, and what do the devices have? Compare the claim with "
                 "`%kubectl get resourceslices -o yaml`.",
                 '`broken.explain_claims("llm")` shows what the allocator found for each device. On a real cluster, '

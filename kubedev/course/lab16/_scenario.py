@@ -10,12 +10,19 @@ from kubedev.course._gpu_apps import (
     gpu_cluster,
     pods_of,
 )
-from kubedev.course._repairs import PLUGIN_DAEMON_SET, pod_template, warn_if_no_gpus
+from kubedev.course._repairs import (
+    MANUAL_PLUGIN_HINTS,
+    PLUGIN_DAEMON_SET,
+    plugin_pod_works,
+    pod_template,
+    warn_if_no_gpus,
+)
+from kubedev.course._rollouts import DeploymentScenario
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Goal, Scenario
 from kubedev.lab.teaching.scenario import hints_until, hints_while
 
-_SMALL, _MEDIUM = "nvidia.com/mig-1g.10gb", "nvidia.com/mig-2g.20gb"
+_SMALL, _MEDIUM, _LARGE = "nvidia.com/mig-1g.10gb", "nvidia.com/mig-2g.20gb", "nvidia.com/mig-3g.40gb"
 
 
 def _start() -> Cluster:
@@ -33,7 +40,8 @@ def _nothing_is_shared(cluster: Cluster) -> bool:
 
 
 def _offers_instances(cluster: Cluster) -> bool:
-    return any("/mig-" in name and amount.value() for name, amount in cluster.node().allocatable.items())
+    offered = cluster.node().allocatable
+    return plugin_pod_works(cluster) and any("/mig-" in name and offered[name].value() for name in offered)
 
 
 def _has_original_layout(cluster: Cluster) -> bool:
@@ -43,6 +51,11 @@ def _has_original_layout(cluster: Cluster) -> bool:
 def _config_says_mixed(cluster: Cluster) -> bool:
     config = cluster.state.store.config_maps[f"kube-system/{PLUGIN}"].data["config.yaml"]
     return bool(re.search(r"migStrategy\W+mixed\b", config))
+
+
+def _chatbot_gets_enough_memory(cluster: Cluster) -> bool:
+    limits = pod_template(cluster, "chatbot").containers[0].limits
+    return [name for name in limits if "/" in name] == [_LARGE] or count_working(cluster, "chatbot", 30) > 0
 
 
 def repartitioned_node() -> Scenario:
@@ -76,7 +89,7 @@ def repartitioned_node() -> Scenario:
         broken.apply(deployment("notebook", {GPU: 1}, "8Gi", replicas=4))
         broken.apply(deployment("chatbot", {GPU: 1}, "30Gi"))
 
-    return Scenario(
+    return DeploymentScenario(
         start=_start,
         goals=[
             Goal(
@@ -90,8 +103,7 @@ def repartitioned_node() -> Scenario:
             Goal(
                 "No pod can use another pod's GPU memory.",
                 _nothing_is_shared,
-                "Several pods have been given the same GPU or instance, and each needs a MIG instance of its own. "
-                "Undo that change if you know how.",
+                "Several pods have been given the same GPU or instance, and each needs a MIG instance of its own.",
                 final=True,
             ),
         ],
@@ -103,6 +115,7 @@ def repartitioned_node() -> Scenario:
             "Node gpu-node-1",
         ],
         hints=[
+            *MANUAL_PLUGIN_HINTS,
             *hints_until(
                 _has_original_layout,
                 "You changed the node's MIG layout. The original one, `all-balanced`, has instances for all five pods.",
@@ -125,10 +138,8 @@ def repartitioned_node() -> Scenario:
                     "run `%kubectl -n kube-system rollout restart daemonset nvidia-device-plugin`.",
                 ),
             ),
-            *hints_while(
-                lambda cluster: (
-                    pod_template(cluster, "chatbot").containers[0].limits.keys() & {_SMALL, _MEDIUM}
-                ),
+            *hints_until(
+                _chatbot_gets_enough_memory,
                 "If `chatbot` crashes, read `%kubectl logs deployment/chatbot`. How much memory does its instance "
                 "have?",
                 "Run `%kubectl edit deployment chatbot`, and ask for `nvidia.com/mig-3g.40gb` instead.",

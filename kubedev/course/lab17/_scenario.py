@@ -8,16 +8,18 @@ from kubedev.course._gpu_apps import (
     count_working,
     deployment,
     gpu_cluster,
-    offers_gpus,
     pods_of,
 )
 from kubedev.course._repairs import (
+    MANUAL_PLUGIN_HINTS,
     PLUGIN_DAEMON_SET,
     has_nvidia_runtime,
+    plugin_pod_works,
     pod_template,
     tolerates_taint,
     warn_if_no_gpus,
 )
+from kubedev.course._rollouts import DeploymentScenario
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Goal, Scenario
 from kubedev.lab.teaching.scenario import hints_until, hints_while
@@ -90,7 +92,7 @@ def new_node() -> Scenario:
     def bypass_the_plugin(broken: Cluster) -> None:
         broken.apply(_trainer(0, runtimeClassName="nvidia", nodeName=_NEW_NODE))
 
-    return Scenario(
+    return DeploymentScenario(
         start=_start,
         goals=[
             Goal("`trainer` is working on four GPUs that are allocated to it.", _trainer_works),
@@ -112,6 +114,7 @@ def new_node() -> Scenario:
             f"Node {_NEW_NODE}",
         ],
         hints=[
+            *MANUAL_PLUGIN_HINTS,
             *hints_until(
                 _is_reserved,
                 "Without its taint, any pod can land on the new node. Put the taint `team=research:NoSchedule` back.",
@@ -122,7 +125,7 @@ def new_node() -> Scenario:
                 "it belongs there, give its workload a toleration. Otherwise, delete it once the taint is back.",
             ),
             *hints_until(
-                lambda cluster: offers_gpus(cluster, _NEW_NODE),
+                lambda cluster: plugin_pod_works(cluster, _NEW_NODE),
                 "Follow the chain, and find the first link that is broken. Does the new node offer any GPUs? Try "
                 f"`%kubectl describe node {_NEW_NODE}`.",
             ),
@@ -136,7 +139,7 @@ def new_node() -> Scenario:
                 "Run `%kubectl -n kube-system edit daemonset nvidia-device-plugin`, and add a toleration for `team`.",
             ),
             *hints_until(
-                lambda cluster: has_nvidia_runtime(cluster, PLUGIN) or offers_gpus(cluster, _NEW_NODE),
+                lambda cluster: has_nvidia_runtime(cluster, PLUGIN) or plugin_pod_works(cluster, _NEW_NODE),
                 "If the plugin's pod on the new node crashes, read its log with `%kubectl -n kube-system logs POD`.",
                 "The plugin can't find the driver on the new node, because the default runtime there is runc. Add "
                 "`runtimeClassName: nvidia` to the DaemonSet's pod template, next to `containers`.",

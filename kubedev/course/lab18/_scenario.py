@@ -1,12 +1,14 @@
 """Lab 18's broken cluster: two jobs that block each other, one of which wouldn't fit even by itself."""
 
+from functools import partial
+
 from kubedev.api.objects import Pod
 from kubedev.course._gpu_apps import PLUGIN, deployment, gpu_cluster
-from kubedev.course._repairs import PLUGIN_DAEMON_SET, JobRecord, holds_idle_gpus, is_working, pod_template
+from kubedev.course._repairs import PLUGIN_DAEMON_SET, JobRecord, holds_idle_gpus, is_working
 from kubedev.course.lab18._jobs import GPUS_PER_NODE, Job, gpus_per_pod, pods_of
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Goal, Scenario
-from kubedev.lab.teaching.scenario import hints_while
+from kubedev.lab.teaching.scenario import hints_until, hints_while
 
 JOBS = (Job("vision", 3, 2), Job("translate", 5, 2))
 
@@ -46,6 +48,10 @@ def _is_the_same_work(cluster: Cluster, original: Job) -> bool:
     )
 
 
+def _both_are_the_same_work(cluster: Cluster) -> bool:
+    return all(_is_the_same_work(cluster, job) for job in JOBS)
+
+
 def _count_original_inference_pods(cluster: Cluster) -> int:
     return sum(pod.phase == "Running" and not pod.creation_timestamp for pod in _inference_pods(cluster))
 
@@ -82,7 +88,14 @@ def _is_suspended(cluster: Cluster, name: str) -> bool:
 
 
 def _translate_has_large_pods(cluster: Cluster) -> bool:
-    return pod_template(cluster, "translate").containers[0].limits[GPU].value() > 1
+    return gpus_per_pod(JobRecord(cluster, "translate").manifest) > 1
+
+
+def _must_be_created_again(cluster: Cluster, job: Job) -> bool:
+    """Return whether a Job exists that has failed, or has done work that doesn't count."""
+    did_other_work = JobRecord(cluster, job.name).succeeded and not _is_the_same_work(cluster, job)
+    exists = f"Job/default/{job.name}" in cluster.state.store.workloads
+    return exists and bool(did_other_work or _is_spoiled(cluster, job.name))
 
 
 def _replace_translate(cluster: Cluster, job: Job) -> None:
@@ -145,10 +158,7 @@ def stalled_jobs() -> Scenario:
                 lambda cluster: _gets_work_done(cluster, "translate"),
             ),
             Goal(
-                "Both jobs still run the same command, with 6 and 10 GPUs at once.",
-                lambda cluster: all(_is_the_same_work(cluster, job) for job in JOBS),
-                "You may change how a job's GPUs are divided among its pods, but not its command or its total, and "
-                "all of its pods have to run at the same time.",
+                "Both jobs still run the same command, with 6 and 10 GPUs at once.", _both_are_the_same_work
             ),
             Goal(
                 "The pods of `inference` and the nodes' GPUs are unchanged.",
@@ -163,10 +173,19 @@ def stalled_jobs() -> Scenario:
         replaceable=["Job translate"],
         dead_end=_find_dead_end,
         hints=[
-            *hints_while(
-                lambda cluster: _is_spoiled(cluster, "translate"),
-                "This `translate` has failed, or has done some of its work without all of its pods. Delete the Job, "
-                "and create it again.",
+            *(
+                hint
+                for job in JOBS
+                for hint in hints_while(
+                    partial(_must_be_created_again, job=job),
+                    f"This `{job.name}` has failed, or has done work that doesn't count. Delete the Job, and create "
+                    "it again.",
+                )
+            ),
+            *hints_until(
+                _both_are_the_same_work,
+                "You may change how a job's GPUs are divided among its pods, but not its command or its total, and "
+                "all of its pods have to run at the same time.",
             ),
             *hints_while(
                 lambda cluster: all(holds_idle_gpus(cluster, job.name) for job in JOBS),

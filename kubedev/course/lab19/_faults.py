@@ -111,6 +111,11 @@ def _is_ready(cluster: Cluster, app: App) -> bool:
     return any(map(is_ready, pods_of(cluster, app.name)))
 
 
+def _requests_a_gpu(cluster: Cluster, app: App) -> bool:
+    limits = pod_template(cluster, app.name).containers[0].limits
+    return GPU in limits and limits[GPU].value() > 0
+
+
 def untolerated_taint(site: Site) -> Fault:
     node, key = site.node, site.random.choice(("dedicated", "team", "reserved"))
     toleration = {"key": key, "operator": "Exists", "effect": "NoSchedule"}
@@ -253,13 +258,10 @@ def greedy_neighbor(site: Site) -> Fault:
             _WHAT_IT_SAID,
             f"`logs deployment/{app.name}` says that its GPU is out of memory. List the other pods on its node with "
             "`get pods -A -o wide`, and run `exec POD -- nvidia-smi -L` in each. Does each see what it requested?",
-            f"`{tool.name}` requests no GPU, but its CUDA image gets all the GPUs of {node}, and it fills their "
+            f"`{tool.name}` requests no GPU, so on a GPU node, its CUDA image gets all the GPUs and fills their "
             "memory. The ticket says that it needs at most one, so give it a limit of one `nvidia.com/gpu`.",
         ),
-        is_there=lambda cluster: (
-            _has_pod_on(cluster, tool, node)
-            and GPU not in pod_template(cluster, tool.name).containers[0].limits
-        ),
+        is_there=lambda cluster: not _requests_a_gpu(cluster, tool),
         clues=[
             _cuda_error(site, "The GPUs that it was given were already nearly full."),
             Clue(
@@ -347,7 +349,7 @@ def scattered_gpus(site: Site) -> Fault:
             f"{second}. Move it with a `nodeSelector` for `kubernetes.io/hostname`, or cordon {node} while you "
             "replace its pod.",
         ),
-        is_there=lambda cluster: _has_pod_on(cluster, site.movable, node) and _has_pod_on(cluster, app, ""),
+        is_there=lambda cluster: _has_pod_on(cluster, site.movable, node) and not _is_ready(cluster, app),
         clues=[
             _unschedulable(site),
             _requested(
@@ -448,6 +450,12 @@ def renamed_resource(site: Site) -> Fault:
         wait(6 * HOUR),
     ]
     plain = yaml.safe_dump({"version": "v1", "flags": {"migStrategy": "none"}}, sort_keys=False)
+
+    def is_there(cluster: Cluster) -> bool:
+        if offers_gpus(cluster, site.node):
+            return bool(cluster.node(site.node).allocatable[f"{GPU}.shared"].value())
+        return "sharing" in cluster.state.store.config_maps[f"kube-system/{PLUGIN}"].data["config.yaml"]
+
     return Fault(
         report=_wont_start(site),
         symptom="scheduler",
@@ -468,7 +476,7 @@ def renamed_resource(site: Site) -> Fault:
             f"The plugin's ConfigMap made it rename the resource to `{GPU}.shared`. Once the ConfigMap has no "
             "`sharing` section, restart the plugin's pods, because they only read it when they start.",
         ),
-        is_there=lambda cluster: cluster.node(site.node).allocatable[f"{GPU}.shared"].value(),
+        is_there=is_there,
         clues=[
             _unschedulable(site),
             Clue(
@@ -627,6 +635,12 @@ def stale_selector(site: Site) -> Fault:
     wrong = site.random.choice(("NVIDIA-A100-80GB-PCIe", "A100-SXM4-80GB", "NVIDIA-A100-SXM4-40GB"))
     app = site.change_target(pod_spec={"nodeSelector": {label: wrong}})
     site.free[site.node] = app.gpus
+
+    def is_there(cluster: Cluster) -> bool:
+        selector = pod_template(cluster, app.name).node_selector or {}
+        true_labels = ({**cluster.node(node).labels, label: product} for node in site.nodes)
+        return not any(selector.items() <= labels.items() for labels in true_labels)
+
     return Fault(
         report=_wont_start(site),
         symptom="scheduler",
@@ -639,11 +653,10 @@ def stale_selector(site: Site) -> Fault:
         hints=(
             _WHICH_NODE,
             f"Compare `Node-Selectors` in `describe pod` with `get nodes -L {label}`.",
-            f"The pod selects `{wrong}`, but the nodes are labeled `{product}`. Correct the Deployment's selector.",
+            f"The pod's node selector doesn't match the GPU nodes, whose model is `{label}={product}`. Correct the "
+            "Deployment's selector.",
         ),
-        is_there=lambda cluster: (
-            wrong in pod_template(cluster, app.name).manifest["spec"]["nodeSelector"].values()
-        ),
+        is_there=is_there,
         clues=[
             _unschedulable(site, "The selector ruled out every node."),
             Clue(

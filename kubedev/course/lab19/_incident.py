@@ -1,7 +1,7 @@
 """An incident: one or two faults in a cluster, with a ticket, a check and a debrief."""
 
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 from weakref import WeakKeyDictionary
@@ -9,6 +9,7 @@ from weakref import WeakKeyDictionary
 from kubedev.cluster.state import ClusterState
 from kubedev.course._gpu_apps import PLUGIN
 from kubedev.course._repairs import PLUGIN_DAEMON_SET
+from kubedev.course._rollouts import DeploymentScenario, describe_stuck_rollouts
 from kubedev.course.lab19 import _faults as faults
 from kubedev.course.lab19 import _promises as promises
 from kubedev.course.lab19._chain import LINKS, draw_debrief
@@ -82,13 +83,14 @@ INCIDENT_OF: "WeakKeyDictionary[Cluster, Incident]" = WeakKeyDictionary()
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
-class _IncidentScenario(Scenario):
+class _IncidentScenario(DeploymentScenario):
     incident: "Incident"
 
     def grade(self, cluster: Any, at_start: Sequence[bool]) -> CheckResult:
         result, label = super().grade(cluster, at_start), self.incident.label
         if result.passed:
-            return replace(result, title=f"{label} is resolved", message=self.incident.close(cluster))
+            message = f"{self.incident.close(cluster)} {result.message}".strip()
+            return replace(result, title=f"{label} is resolved", message=message)
         problems = [self.incident.problem(cluster, index) for index in range(len(self.goals))]
         goals = [
             (f"{sentence} **{problem.replace('`', '')}**" if problem else sentence, met)
@@ -102,6 +104,11 @@ class _IncidentScenario(Scenario):
 
     def _how_to_start_over(self, cluster: Any) -> str:
         return self.incident.start_over
+
+    def _find_stuck_rollouts(self, cluster: Any) -> Iterator[str]:
+        is_the_fault = any(fault.cause == "rollout" for fault in self.incident.faults)
+        target = self.incident.site.target.name
+        return describe_stuck_rollouts(cluster.state, except_for=target if is_the_fault else "")
 
     def _find_hints(self, cluster: Any, unmet: Sequence[Goal]) -> list[str]:
         site = self.incident.site

@@ -28,7 +28,7 @@ class Goal:
     """A condition that the fixed cluster must meet. `sentence` describes it, and `test` checks it.
 
     The student sees the `hint` of the first unmet goal that has one, followed by the scenario's general hints.
-    A `final` goal is met at the start, and the check reports a dead end while it's broken. Its `hint` says why.
+    A `final` goal is met at the start, and the check says to start over while it's broken. Its `hint` says why.
     """
 
     sentence: str
@@ -69,6 +69,11 @@ def hints_until(is_repaired: Callable[[Any], object], *texts: str) -> list[str]:
     return hints_while(lambda cluster: not holds(is_repaired, cluster), *texts)
 
 
+def _is_terminating(cluster: Any, name: str) -> bool:
+    pods = cluster.state.store.pods.values()
+    return any(pod.name == name and pod.deletion_timestamp is not None for pod in pods)
+
+
 def _find_missing(cluster: Any, objects: Sequence[str]) -> str:
     """Return a sentence for each object, such as "Pod trainer", that the cluster doesn't have."""
     sentences = []
@@ -84,7 +89,8 @@ def _find_missing(cluster: Any, objects: Sequence[str]) -> str:
             "RuntimeClass": store.runtime_classes.values(),
         }.get(kind, [*pods, *store.workloads.values()])
         if not any(each.name == name for each in existing):
-            sentences.append(f"The {kind.lower() if kind in ('Pod', 'Node') else kind} `{name}` is gone.")
+            fate = "Terminating" if kind == "Pod" and _is_terminating(cluster, name) else "gone"
+            sentences.append(f"The {kind.lower() if kind in ('Pod', 'Node') else kind} `{name}` is {fate}.")
     return " ".join(sentences)
 
 
@@ -128,7 +134,11 @@ class Scenario:
         if reason := self._find_dead_end(cluster, unmet):
             message = f"{reason} {self._how_to_start_over(cluster)}"
             return CheckResult(
-                status="failed", title="This is a dead end", message=message, goals=goals, hints=[message]
+                status="failed",
+                title="It's best to start over",
+                message=message,
+                goals=goals,
+                hints=[message],
             )
         return CheckResult(
             status="unfinished" if met == list(at_start) else "failed",
@@ -143,15 +153,21 @@ class Scenario:
             return gone
         for goal in unmet:
             if goal.final:
-                return goal.hint or f"This goal can't be met any more: {goal.sentence}"
+                return goal.hint or f"One of your changes broke this goal: {goal.sentence}"
         return self.dead_end(cluster) if self.dead_end else ""
 
     def _how_to_start_over(self, cluster: Any) -> str:
-        return f"To start over, rerun the cell that creates `{cluster.name}`."
+        return "To start over, rerun the cell that creates this cluster."
 
     def _find_hints(self, cluster: Any, unmet: Sequence[Goal]) -> list[str]:
         if gone := _find_missing(cluster, self.replaceable):
-            first = [f"{gone} To create it again, run the exercise's cell that has the manifest."]
+            steps = [
+                f"run `%kubectl delete pod {name} --force` to free its name, and then"
+                for kind, name in map(str.split, self.replaceable)
+                if kind == "Pod" and _is_terminating(cluster, name)
+            ]
+            steps.append("run the exercise's cell that has the manifest.")
+            first = [f"{gone} To create it again, {' '.join(steps)}"]
         else:
             first = [goal.hint for goal in unmet if goal.hint][:1]
         others = [

@@ -2,6 +2,7 @@
 
 import inspect
 import os
+import re
 from contextlib import suppress
 from dataclasses import replace
 
@@ -10,6 +11,7 @@ import pytest
 from kubedev.course import lab_numbers, load_lesson
 from kubedev.kubectl import KubectlError
 from kubedev.lab import Goal, Scenario
+from kubedev.lab.teaching.scenario import _conditions_of
 
 SEED = int(os.environ.get("KUBEDEV_SEED", "0"))
 SCENARIOS = [
@@ -17,6 +19,15 @@ SCENARIOS = [
     for number in lab_numbers()
     for name in load_lesson(number).scenarios
 ]
+REPAIRS = {
+    "stuck-workloads": "delete pod .* trainer",
+    "two-pods": "delete pod .* trainer",
+    "still-slow": "delete pod .* trainer",
+    "stuck-trainer": "delete pod .* load-test",
+    "packing-the-wrong-thing": "delete pod .* notebook",
+    "incident-5": r"delete \w+ .* [a-z]+-\d\d(-|$)",  # the old Job that fills the quota
+}
+"""The moves that do repair the fault that a scenario's last hint names."""
 NEVER = Goal("Never met.", lambda _: False)
 pytestmark = [pytest.mark.slow, pytest.mark.parametrize(("number", "name"), SCENARIOS)]
 
@@ -44,14 +55,17 @@ def says_to_start_over(result):
     return not result.passed and "start over" in result.hints[0].lower()
 
 
-def list_deletions(cluster):
-    """Return a command for each pod and workload. Of a workload's pods on one node, the first stands for all."""
+def list_moves(cluster):
+    """Return commands that delete or restart things. Of a workload's pods on one node, the first stands for all."""
     store, pods = cluster.state.store, {}
     for pod in store.pods.values():
         pods.setdefault((pod.labels.get("app", pod.name), pod.node_name), pod)
     commands = [f"delete pod -n {pod.namespace} {pod.name}" for pod in pods.values()]
     workloads = [each for each in store.workloads.values() if each.kind != "ReplicaSet"]
-    return commands + [f"delete {each.kind} -n {each.namespace} {each.name}" for each in workloads]
+    for each in workloads:
+        verbs = ["delete"] if each.kind == "Job" else ["delete", "rollout restart"]
+        commands += (f"{verb} {each.kind} -n {each.namespace} {each.name}" for verb in verbs)
+    return commands
 
 
 def test_the_solution_is_explained_and_leaves_no_hint(number, name):
@@ -73,17 +87,43 @@ def test_the_solution_is_explained_and_leaves_no_hint(number, name):
             assert not checked(scenario, cluster).passed
 
 
-def test_after_a_deletion_the_solution_passes_or_the_dead_end_is_announced(number, name):
+def test_after_a_deletion_or_a_restart_the_cause_is_still_named_and_the_solution_works(number, name):
     scenario = build(number, name)
     with scenario.start() as cluster:
-        start = cluster.position
-        for command in list_deletions(cluster):
+        start, cause = cluster.position, checked(scenario, cluster).hints[-1]
+        for command in list_moves(cluster):
             cluster.back_to_live()
             cluster.seek(start)
             cluster.kubectl(command)
             result = checked(scenario, cluster)
             if result.passed or says_to_start_over(result):
                 continue
+            assert cause in result.hints or re.search(REPAIRS.get(name, "$^"), command), command
             with suppress(KubectlError):
                 scenario.solution(cluster)
-            assert checked(scenario, cluster).passed, command
+            if command.startswith("delete"):
+                assert checked(scenario, cluster).passed, command
+
+
+def test_no_condition_always_raises(number, name, monkeypatch):
+    """`holds` takes an error for False, so a condition with a typo would silently hide or keep its hints."""
+    answered, errors = set(), {}
+
+    def watch(test, cluster):
+        try:
+            result = bool(test(cluster))
+        except (LookupError, StopIteration, ValueError) as error:
+            errors[test] = error
+            return False
+        answered.add(test)
+        return result
+
+    monkeypatch.setattr("kubedev.lab.teaching.scenario.holds", watch)
+    scenario = build(number, name)
+    conditions = [test for hint in scenario.hints for test in _conditions_of(hint)]
+    with scenario.start() as cluster:
+        for move in (lambda _: None, scenario.solution):
+            move(cluster)
+            for test in (*(goal.test for goal in scenario.goals), *conditions):
+                watch(test, cluster)
+    assert {test: error for test, error in errors.items() if test not in answered} == {}

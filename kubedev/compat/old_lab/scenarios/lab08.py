@@ -2,6 +2,7 @@
 
 from kubedev.cluster.events import KubeletStopped
 from kubedev.cluster.step import step
+from kubedev.course._repairs import latest_pod
 from kubedev.course.lab08.clusters import NODE, inference_manifest, start_cluster
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Cluster, Goal, Scenario
@@ -115,7 +116,9 @@ def after_the_reboot() -> Scenario:
         needs=[f"Node {NODE}"],
         replaceable=["Pod trainer", "Pod inference"],
         hints=hints_while(
-            lambda cluster: any(GPU in init.limits for init in cluster.pod("inference").init_containers),
+            lambda cluster: any(
+                GPU in init.limits for init in latest_pod(cluster, "inference").init_containers
+            ),
             "`download` only copies files, so you can remove its `resources`.",
         ),
         after_pass=lambda _: (
