@@ -20,30 +20,33 @@ from kubedev.lab.teaching.result import CheckResult
 def describe_stuck_rollouts(state: ClusterState, *, except_for: str = "") -> Iterator[str]:
     """Describe each Deployment whose new pod has got less far than an old one."""
     for workload in state.store.workloads.values():
-        pods = {
-            annotated_number(each, REVISION): active_pods(pods_of_workload(each, state))
-            for each in replica_sets_of(workload, state)
-        }
-        if not pods or workload.name == except_for:
+        replica_sets = sorted(
+            replica_sets_of(workload, state), key=lambda each: annotated_number(each, REVISION)
+        )
+        if not replica_sets or workload.name == except_for:
             continue
-        new_pods = pods.pop(max(pods))
+        new_pods = active_pods(pods_of_workload(replica_sets.pop(), state))
         is_pending = not all(pod.node_name for pod in new_pods)
-        old = [(number, pod) for number in pods for pod in pods[number] if pod.node_name]
-        if not is_pending:
-            old = [(number, pod) for number, pod in old if is_ready(pod)]
-        if not old or all(map(is_ready, new_pods)):
+        ahead = [
+            each
+            for each in replica_sets
+            for pod in active_pods(pods_of_workload(each, state))
+            if is_ready(pod) or (is_pending and pod.node_name)
+        ]
+        if not ahead or all(map(is_ready, new_pods)):
             continue
-        number, pod = old[-1]
-        kubectl = "%kubectl" if pod.namespace == "default" else f"%kubectl -n {pod.namespace}"
+        old = ahead[-1]
+        kubectl = "%kubectl" if old.namespace == "default" else f"%kubectl -n {old.namespace}"
         text = (
             f"The rollout of `{workload.name}` is stuck, because its old pod stays until the new one is ready, and the "
             f"new one is {'Pending' if is_pending else 'failing'}. Cancel it with "
-            f"`{kubectl} rollout undo deployment {workload.name} --to-revision={number}`."
+            f"`{kubectl} rollout undo deployment {workload.name} --to-revision={annotated_number(old, REVISION)}`."
         )
         if is_pending:
+            # Deleting the old pod isn't enough, because its ReplicaSet makes another, which can get the GPUs first.
             text += (
-                " If you need your change, and the new pod is only waiting for the old one's GPUs, run "
-                f"`{kubectl} delete pod {pod.name}` instead."
+                " If you need your change, and the new pod is only waiting for the old one's GPUs, free them with "
+                f"`{kubectl} scale replicaset {old.name} --replicas=0` instead."
             )
         yield text
 

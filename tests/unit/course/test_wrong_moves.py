@@ -92,7 +92,8 @@ def test_a_stuck_rollout_is_named_on_a_failed_check_and_both_ways_out_work(resta
         assert grade(cluster).passed
 
 
-def test_a_stuck_rollout_is_named_on_a_pass():
+@pytest.mark.parametrize("way_out", [0, 1])
+def test_a_stuck_rollout_is_named_on_a_pass(way_out):
     cluster, grade = start("00", "stuck-workloads")
     with cluster:
         cluster.kubectl("label node gpu-node-2 nvidia.com/gpu.present=true")
@@ -100,7 +101,7 @@ def test_a_stuck_rollout_is_named_on_a_pass():
         cluster.kubectl("rollout restart deployment inference")
         result = grade(cluster)
         assert result.passed
-        cluster.kubectl(commands_in(result.message)[0])
+        cluster.kubectl(commands_in(result.message)[way_out])
         assert grade(cluster).passed
         assert not grade(cluster).message
         assert "Pending" not in cluster.kubectl("get pods")
