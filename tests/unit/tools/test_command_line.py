@@ -56,7 +56,8 @@ def test_unknown_command_lists_the_valid_ones(capsys: pytest.CaptureFixture[str]
     with pytest.raises(SystemExit) as end:
         command_line.main(["nope"])
     assert end.value.code == 2
-    assert "'lab', 'run', 'kubelet', 'plugin'" in capsys.readouterr().err
+    # Whether argparse quotes the choices differs even between patch releases of Python.
+    assert {"lab", "run", "kubelet", "plugin"} <= set(re.findall(r"[\w-]+", capsys.readouterr().err))
 
 
 def test_command_gets_its_arguments_and_returns_the_exit_code(
