@@ -57,7 +57,7 @@ def test_unknown_command_lists_the_valid_ones(capsys: pytest.CaptureFixture[str]
         command_line.main(["nope"])
     assert end.value.code == 2
     # Whether argparse quotes the choices differs even between patch releases of Python.
-    assert {"lab", "run", "kubelet", "plugin"} <= set(re.findall(r"[\w-]+", capsys.readouterr().err))
+    assert "lab, run, kubelet, plugin" in capsys.readouterr().err.replace("'", "")
 
 
 def test_command_gets_its_arguments_and_returns_the_exit_code(
