@@ -119,7 +119,7 @@ def past_states(cluster: Cluster) -> Iterator[ClusterState]:
 
 
 def latest_pod(cluster: Cluster, name: str) -> Pod:
-    """Return a pod, or what it was before its deletion, because deleting a pod doesn't repair its manifest."""
+    """Return a pod, or its last state if it was deleted. Deleting a pod doesn't repair its manifest."""
     pods = (pod for state in past_states(cluster) for pod in state.store.pods.values())
     return next(pod for pod in pods if pod.name == name and pod.deletion_timestamp is None)
 

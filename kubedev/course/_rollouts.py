@@ -18,7 +18,7 @@ from kubedev.lab.teaching.result import CheckResult
 
 
 def describe_stuck_rollouts(state: ClusterState, *, except_for: str = "") -> Iterator[str]:
-    """Describe each Deployment whose new pod has got less far than an old one."""
+    """Describe each Deployment whose new pod is Pending or failing while an old pod is still in place."""
     for workload in state.store.workloads.values():
         replica_sets = sorted(
             replica_sets_of(workload, state), key=lambda each: annotated_number(each, REVISION)
@@ -45,8 +45,8 @@ def describe_stuck_rollouts(state: ClusterState, *, except_for: str = "") -> Ite
         if is_pending:
             # Deleting the old pod isn't enough, because its ReplicaSet makes another, which can get the GPUs first.
             text += (
-                " If you need your change, and the new pod is only waiting for the old one's GPUs, free them with "
-                f"`{kubectl} scale replicaset {old.name} --replicas=0` instead."
+                " If the new pod is only waiting for the old one's GPUs, you can let the rollout finish instead, with "
+                f"`{kubectl} scale replicaset {old.name} --replicas=0`."
             )
         yield text
 

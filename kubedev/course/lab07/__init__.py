@@ -272,7 +272,7 @@ def does_not_fit() -> Scenario:
             Goal(
                 "The cluster still has one node with four GPUs.",
                 _has_four_gpus,
-                "This exercise only lets you change the pod, and not the hardware.",
+                "This exercise lets you change the pod, but not the hardware.",
                 final=True,
             ),
         ],

@@ -165,7 +165,7 @@ def _has_gpu(cluster: Cluster) -> bool:
 
 
 def _limit_allows_peak(cluster: Cluster) -> bool:
-    """Test the container that trains. That is `main`, or if the student has renamed it, the one with the GPU."""
+    """Check the memory limit of `main`. If the student has renamed it, check the container with the GPU."""
     containers = cluster.pod("trainer").containers
     limit = max(containers, key=lambda each: (each.name == "main", GPU in each.limits)).limits.get(MEMORY)
     return not limit or limit.value() >= PEAK_USAGE * GIB

@@ -178,8 +178,8 @@ def stalled_jobs() -> Scenario:
                 for job in JOBS
                 for hint in hints_while(
                     partial(_must_be_created_again, job=job),
-                    f"This `{job.name}` has failed, or has done work that doesn't count. Delete the Job, and create "
-                    "it again.",
+                    f"`{job.name}` has failed, or has done work that doesn't count toward the goals. Delete the Job, "
+                    "and create it again.",
                 )
             ),
             *hints_until(

@@ -653,8 +653,8 @@ def stale_selector(site: Site) -> Fault:
         hints=(
             _WHICH_NODE,
             f"Compare `Node-Selectors` in `describe pod` with `get nodes -L {label}`.",
-            f"The pod's node selector doesn't match the GPU nodes, whose model is `{label}={product}`. Correct the "
-            "Deployment's selector.",
+            f"The pod's node selector doesn't match the GPU nodes, whose correct label is `{label}={product}`. "
+            "Fix the Deployment's selector.",
         ),
         is_there=is_there,
         clues=[

@@ -84,7 +84,7 @@ def _advise_about(victims: Sequence[Pod], failing: Sequence[Pod]) -> Iterator[st
         )
         if not staying:
             return
-        yield f"That leaves {abbreviate([one.name for one in staying], 4)}."
+        yield f"Your pod also needs the room taken by {abbreviate([one.name for one in staying], 4)}."
     if all(one in failing for one in staying):
         yield "Ask the owner to fix or stop what is failing. The same workload may also have healthy pods."
     else:

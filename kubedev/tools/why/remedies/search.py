@@ -151,7 +151,7 @@ def _needs_node_change(candidate: Attempt | Remedy) -> bool:
 
 
 def _shortlist(items: Sequence[_Item], limit: int, is_fact: Callable[[_Item], bool]) -> list[_Item]:
-    """Return the first `limit` items. For each of them that only states a fact, add the next one that doesn't."""
+    """Return the first `limit` items, plus later ones until `limit` of the returned items aren't facts."""
     others = [index for index, one in enumerate(items) if not is_fact(one)][:limit]
     return [one for index, one in enumerate(items) if index < limit or index in others]
 
