@@ -87,7 +87,7 @@ def test_the_solution_is_explained_and_leaves_no_hint(number, name):
             assert not checked(scenario, cluster).passed
 
 
-def test_after_a_deletion_or_a_restart_the_cause_is_still_named_and_the_solution_works(number, name):
+def test_the_cause_is_still_named_after_any_move_and_the_solution_works_after_a_deletion(number, name):
     scenario = build(number, name)
     with scenario.start() as cluster:
         start, cause = cluster.position, checked(scenario, cluster).hints[-1]
