@@ -149,7 +149,7 @@ def test_oversized_file_or_pipe_is_rejected(
 ) -> None:
     path = tmp_path / "huge.yaml"
     with open(path, "wb") as file:
-        file.truncate(1 << 40)
+        file.truncate(console.MAX_FILE_BYTES + 1)
     with pytest.raises(ManifestError, match="File too large: more than 64 MiB"):
         lab.apply(path)
     monkeypatch.setattr(console, "MAX_FILE_BYTES", 10)
