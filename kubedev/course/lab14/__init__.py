@@ -14,7 +14,7 @@ from kubedev.course.lab14.stream import stream_checklist
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab import Choice, Cluster, Lesson, Question
 from kubedev.views.drawing import Diagram
-from kubedev.wire._grpc_logs import silence_grpc_logs
+from kubedev.wire._grpc_settings import configure_grpc
 from kubedev.wire.socket_dir import have_grpc
 
 __all__ = [
@@ -30,7 +30,7 @@ __all__ = [
     "wait_for_list",
 ]
 
-silence_grpc_logs()  # The notebook imports grpc itself.
+configure_grpc()  # The notebook imports grpc itself.
 
 lesson = Lesson("14")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
@@ -59,7 +59,9 @@ def ready(
     must be available too.
     """
     if device_updates is not None and not have_grpc():
-        print("This cell needs real sockets, so run it on Binder or in a local install.")
+        print(
+            "This cell needs gRPC over Unix sockets, so run it on Binder, or install kubedev on Linux or macOS."
+        )
     elif not plugin_checklist().grade(plugin_class).passed:
         print(
             "This cell uses your AcmePlugin class. Get all of its checks to pass, and then run the cell again."

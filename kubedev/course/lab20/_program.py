@@ -26,7 +26,7 @@ from kubedev.lab.teaching.grading import grade
 from kubedev.lab.teaching.lesson import hides_solutions
 from kubedev.lab.teaching.safe_call import call_safely
 from kubedev.lab.teaching.source import has_placeholder, solution_source, without_annotations
-from kubedev.wire._grpc_logs import silence_grpc_logs
+from kubedev.wire._grpc_settings import configure_grpc
 from kubedev.wire.socket_dir import have_grpc
 
 _FILE = "tiny_cluster.py"
@@ -102,7 +102,7 @@ def describe_authors(kubelet_class: type, settle: Callable[..., Any]) -> str:
 
 def load_server() -> Any:
     """Define `serve` and `Plugin`, the gRPC code that connects the kubelet to real plugins, and return `serve`."""
-    silence_grpc_logs()
+    configure_grpc()
     namespace, source = sys._getframe(1).f_globals, without_annotations(_SERVER.read_text("utf-8"))
     filename = _remember("serve", source)
     for statement in ast.parse(source).body[1:]:
@@ -138,7 +138,9 @@ def ready(*functions: Callable[..., Any]) -> bool:
         each.__name__ for each in everything if has_placeholder(each) and not hasattr(each, "copy_of")
     ]
     if not have_grpc():
-        print("This cell needs real sockets, so run it on Binder or in a local install.")
+        print(
+            "This cell needs gRPC over Unix sockets, so run it on Binder, or install kubedev on Linux or macOS."
+        )
     elif unfinished:
         print(f"Finish these functions, and then run this cell again: {', '.join(unfinished)}.")
     else:

@@ -1,7 +1,7 @@
-"""The `grpc` package, with its logs turned off. The other modules import it from here."""
+"""The `grpc` package, with kubedev's settings. The other modules import it from here."""
 
-from kubedev.wire._grpc_logs import silence_grpc_logs
+from kubedev.wire._grpc_settings import configure_grpc
 
-silence_grpc_logs()
+configure_grpc()
 
 import grpc as grpc  # noqa: E402

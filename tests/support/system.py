@@ -1,0 +1,42 @@
+"""Markers for tests that need something that not every system has."""
+
+import os
+import shutil
+import tempfile
+from contextlib import suppress
+from importlib.util import find_spec
+from pathlib import Path
+
+import pytest
+
+from kubedev.wire.socket_dir import have_unix_sockets
+
+
+def _needs(what, is_there):
+    return pytest.mark.skipif(not is_there, reason=f"needs {what}")
+
+
+def _can_create_symlinks():
+    """On Windows, this takes Developer Mode or an administrator."""
+    with tempfile.TemporaryDirectory() as folder, suppress(OSError):
+        link = Path(folder, "link")
+        link.symlink_to("target")
+        return link.is_symlink()
+    return False
+
+
+_IS_UNIX = os.name == "posix"
+
+needs_unix_sockets = _needs("Unix sockets", have_unix_sockets())
+needs_unix_signals = _needs("Unix signals", _IS_UNIX)
+needs_unix_files = _needs("Unix's named pipes, device files or file names", _IS_UNIX)
+needs_unix_shell = _needs("a Unix shell", _IS_UNIX and shutil.which("bash"))
+needs_ps = _needs("Unix's ps", _IS_UNIX and shutil.which("ps"))
+needs_file_locks = _needs("flock", find_spec("fcntl"))
+needs_symlinks = _needs("symbolic links", _can_create_symlinks())
+needs_git = _needs("git", shutil.which("git"))
+needs_checkout = _needs(
+    "git and a clone", shutil.which("git") and (Path(__file__).parents[2] / ".git").exists()
+)
+needs_grpc = _needs("grpcio", find_spec("grpc"))
+needs_quickjs = _needs("quickjs-ng", find_spec("quickjs"))
