@@ -12,8 +12,8 @@ from tests.lab_server import LabServer
 Theme = Literal["light", "dark"]
 THEMES: dict[Theme, str] = {"light": "JupyterLab Light", "dark": "JupyterLab Dark"}
 
-# The visible notebook.
-SHOWN = ".jp-NotebookPanel:not(.lm-mod-hidden)"
+# The visible notebook. JupyterLab 4.6 hides a tab with a class, and 4.7 with a style.
+SHOWN = ".jp-NotebookPanel:not(.lm-mod-hidden, [style*='content-visibility: hidden'])"
 
 # A selector engine for code cells, as in `cell=3`. Playwright's own selectors search the whole page each
 # time.
@@ -99,7 +99,7 @@ class LabPage:
 # Commands go to the focused notebook, and opening a notebook doesn't always focus it.
 _READY = """() => {
   const shell = window.jupyterapp?.shell;
-  const notebook = shell && [...shell.widgets("main")].find((each) => each.sessionContext);
+  const notebook = shell && [...shell.widgets("main")].findLast((each) => each.sessionContext);
   if (!notebook?.isRevealed || document.getElementById("jupyterlab-splash")) return false;
   if (shell.currentWidget !== notebook) return shell.activateById(notebook.id);
   return notebook.sessionContext.kernelDisplayStatus === "idle" && !notebook.content.widgets.at(-1).isPlaceholder();

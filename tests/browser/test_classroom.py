@@ -53,7 +53,7 @@ def test_a_restarted_saved_and_reopened_lab_shows_pictures_and_remembers_answers
     page.get_by_label("Your name").blur()  # The card is redrawn when the kernel gets the name.
     with page.expect_download() as download:
         press(page.get_by_role("button", name="Download my results"))
-    results = json.loads(download.value.path().read_text())
+    results = json.loads(download.value.path().read_text("utf-8"))
     assert results["student"]["name"] == "Zoë"
     assert results["90:ask:one-gpu-fails"]["first"] == "2 GPUs"
     assert results["90:allocatable-check"] == {"solution_opened": True}
@@ -95,10 +95,14 @@ def test_a_widget_that_was_slow_to_load_still_responds(open_lab, lab_server):
         change_control(cards(lab.page, "explorer"))
 
 
-def test_shift_enter_leaves_a_tall_diagrams_title_in_view_and_manifests_are_yaml(open_lab, lab_server):
+@pytest.mark.parametrize("tabs", [1, 2])
+def test_shift_enter_leaves_a_tall_diagrams_title_in_view_and_manifests_are_yaml(open_lab, lab_server, tabs):
     tall = "from kubedev.views.drawing import Canvas, Diagram\nDiagram(Canvas(height=520), 'The title')"
     manifest = "%%kubectl apply -f -\nkind: Pod" + "\n# more" * 20
-    lab = open_lab(write_lab(lab_server.folder / "tall", SETUP, tall, manifest), width=1366, height=768)
+    path = write_lab(lab_server.folder / f"tall-{tabs}", SETUP, tall, manifest)
+    lab = open_lab(path if tabs == 1 else "frame.ipynb", width=1366, height=768)
+    lab.go_to(path, "light")
+    expect(lab.page.locator(".jp-NotebookPanel")).to_have_count(tabs)
     lab.page.locator("cell=0").locator(".jp-InputPrompt").click()
     for _ in range(2):
         lab.page.keyboard.press("Shift+Enter")
@@ -151,7 +155,7 @@ def test_a_visible_lab_keeps_its_kernel_until_the_reader_has_left(chromium, tmp_
     path = tmp_path / write_lab(tmp_path / "labs", SETUP)
     culling = {"MappingKernelManager": {"cull_idle_timeout": 10, "cull_interval": 1, "cull_connected": True}}
     (tmp_path / "home-settings").mkdir()
-    (tmp_path / "home-settings/jupyter_server_config.json").write_text(json.dumps(culling))
+    (tmp_path / "home-settings/jupyter_server_config.json").write_text(json.dumps(culling), "utf-8")
     server = LabServer(path, tmp_path / "home", command=(sys.executable, "-c", _CULLING_SERVER), cwd=tmp_path)
 
     def wait_until(condition):

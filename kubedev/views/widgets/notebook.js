@@ -34,12 +34,12 @@ function instructionAbove(cell) {
  * instruction that `%kubectl edit` prints above the cell that it adds.
  */
 function keepTitlesInView() {
-  let following = true; // the reader may have pressed the keys before this script arrived
-  const follow = (event) => (following = event.key === "Enter" && event.shiftKey);
+  const panelOf = (element) => element?.closest?.(".jp-NotebookPanel");
+  let panel = panelOf(document.activeElement); // the reader may have pressed the keys before this script arrived
+  const follow = (event) => (panel = event.key === "Enter" && event.shiftKey ? panelOf(event.target) : null);
   for (const type of ["keydown", "pointerdown", "wheel"]) addEventListener(type, follow, { capture: true, passive: true });
   const adjust = () => {
-    if (!following) return;
-    const active = document.querySelector(".jp-NotebookPanel:not(.lm-mod-hidden) .jp-Cell.jp-mod-active");
+    const active = panel?.querySelector(".jp-Cell.jp-mod-active");
     const previous = active?.previousElementSibling;
     const card = previous?.querySelector(".jp-OutputArea :is(.kdl, .kubedev)") ?? instructionAbove(previous);
     const scroller = card?.closest(".jp-WindowedPanel-outer");

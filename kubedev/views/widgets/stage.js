@@ -194,7 +194,8 @@ class Run {
 
   /** Tell the kernel that the notebook is visible, so that it keeps its clusters running. */
   sendHeartbeat() {
-    const shown = [...this.views].some(({ root }) => root.offsetParent);
+    // In JupyterLab 4.7, a hidden tab keeps its layout, so offsetParent is only a fallback for older browsers.
+    const shown = [...this.views].some(({ root }) => root.checkVisibility?.() ?? root.offsetParent);
     if (shown && this.whole.acts && !this.recorded && isAttended()) this.send({ look: true });
   }
 
