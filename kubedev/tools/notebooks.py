@@ -64,8 +64,8 @@ def packaged_labs_dir() -> Path:
 def original(notebook: Path) -> str | None:
     """Return a lab's text without the user's edits. Return None for other notebooks, or if the original is unavailable.
 
-    The text comes from the installed package or the last git commit. If the user downloaded the source as a ZIP file,
-    neither exists, so the text comes from the copy that `keep_originals` saved.
+    The text comes from the installed package or the last git commit. Without git or its history, the text
+    comes from the copy that `keep_originals` saved.
     """
     if not any(notebook.name == lab.name for lab in all_notebooks(packaged_labs_dir())):
         return None

@@ -24,6 +24,7 @@ from kubedev.tools.notebooks import all_labs, is_note, read_notebook
 from tests.compatibility.lab_fingerprints import released_fingerprints
 from tests.compatibility.releases import RELEASED, each_early_release
 from tests.conftest import ROOT
+from tests.support.system import needs_git
 from tests.unit.test_pages import relative_links
 
 FIRST, SECOND = "00-one-pod-one-gpu.ipynb", "01-what-a-pod-asks-for.ipynb"
@@ -33,7 +34,7 @@ def release(folder, version):
     """Write the labs of a made-up version of kubedev."""
     (folder / "docs").mkdir(parents=True, exist_ok=True)
     for page in ("docs/page.md", "teaching.md"):
-        (folder / page).write_text(version)
+        (folder / page).write_text(version, "utf-8")
     for name in (FIRST, SECOND):
         note = nbformat.v4.new_markdown_cell("note", metadata={"slideshow": {"slide_type": "notes"}})
         nbformat.write(
@@ -92,7 +93,7 @@ def test_an_upgrade_replaces_what_was_only_run_and_keeps_what_was_edited(package
 
     release(packaged, "v2")
     open_labs()
-    assert (sources(folder / FIRST)[0], (folder / "docs/page.md").read_text()) == ("v2", "v2")
+    assert (sources(folder / FIRST)[0], (folder / "docs/page.md").read_text("utf-8")) == ("v2", "v2")
     assert (folder / SECOND).read_bytes() == mine
     advice = capsys.readouterr().out
     assert f"my-{SECOND}" in advice
@@ -134,14 +135,14 @@ def test_a_student_copy_made_by_a_release_is_recognized(packaged, tmp_path):
 
 
 def test_the_stored_fingerprints_match_the_frozen_releases():
-    assert json.loads(lab_copies.RELEASED_FINGERPRINTS_FILE.read_text()) == released_fingerprints()
+    assert json.loads(lab_copies.RELEASED_FINGERPRINTS_FILE.read_text("utf-8")) == released_fingerprints()
 
 
 @pytest.mark.parametrize("record", ["", "[]", "{", json.dumps({FIRST: ""}), json.dumps({FIRST: ["x"]})])
 @pytest.mark.parametrize("content", [b"", b"half a noteb", b"\xff\xfe"])
 def test_a_damaged_notebook_or_record_never_causes_a_file_to_be_lost(packaged, record, content):
     folder = prepare_work_folder()
-    (folder / FINGERPRINTS_FILE).write_text(record)
+    (folder / FINGERPRINTS_FILE).write_text(record, "utf-8")
     (folder / FIRST).write_bytes(content)
     assert update_copy(packaged, folder) == UpdateResult(kept=[FIRST])
     assert (folder / FIRST).read_bytes() == content
@@ -205,6 +206,30 @@ def test_reset_and_student_copies_use_the_originals_of_a_download(download, tmp_
     assert (download / FIRST).read_bytes() == unedited
 
 
+@needs_git
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+def test_a_clone_has_current_originals_without_git_on_the_path(
+    download, tmp_path, monkeypatch, capsys, newline
+):
+    git = [shutil.which("git"), "-C", download.parent, "-c", "core.autocrlf=true"]
+    subprocess.run([*git, "init", "-q"], check=True)
+    monkeypatch.setenv("PATH", "")
+    for version in ("v1", "v2"):  # The second one arrives with a pull.
+        release(download, version)
+        (download / FIRST).write_text(
+            (download / FIRST).read_text("utf-8"), newline=newline, encoding="utf-8"
+        )
+        subprocess.run([*git, "add", "labs"], check=True)
+        mine = edit(download / SECOND)
+        assert sources(prepare_student_copy(tmp_path / "class") / FIRST) == [version]
+        warning = capsys.readouterr().err
+        assert (FIRST in warning, SECOND in warning) == (False, True)
+        edit(download / FIRST)
+        assert reset.main(["00", "--yes"]) == 0
+        assert sources(download / FIRST) == [version, "note"]
+        assert (download / SECOND).read_bytes() == mine
+
+
 @pytest.mark.slow
 def test_installing_a_download_saves_its_originals(download, tmp_path):
     root = download.parent
@@ -255,7 +280,7 @@ def test_a_student_copy_can_have_the_instructors_edits_but_not_their_outputs(pac
     edit(own / FIRST)
     run_and_save(own / FIRST)
     run_and_save(own / SECOND)
-    (own / "my_lab.py").write_text('lesson = Lesson("90")')
+    (own / "my_lab.py").write_text('lesson = Lesson("90")', "utf-8")
     folder = prepare_student_copy(tmp_path / "class", mine=True)
     assert sources(folder / FIRST)[0] == "v1 # mine"
     assert [cell.outputs for cell in read_notebook(folder / FIRST).cells] == [[], []]
@@ -264,13 +289,13 @@ def test_a_student_copy_can_have_the_instructors_edits_but_not_their_outputs(pac
 
 
 def test_a_student_copy_leaves_out_the_solutions_that_the_instructor_saved(packaged, tmp_path, capsys):
-    (packaged / "tiny_cluster.py").write_text("solutions")
+    (packaged / "tiny_cluster.py").write_text("solutions", "utf-8")
     (packaged / "Untitled.ipynb").touch()
     cell = nbformat.v4.new_code_cell("mine", outputs=[nbformat.v4.new_output("stream", text="answer")])
     nbformat.write(nbformat.v4.new_notebook(cells=[cell]), packaged / "my-lab.ipynb")
     folder = prepare_student_copy(tmp_path / "class")
     assert not (folder / "tiny_cluster.py").exists()
-    assert "answer" not in (folder / "my-lab.ipynb").read_text()
+    assert "answer" not in (folder / "my-lab.ipynb").read_text("utf-8")
     assert "my-lab.ipynb" in capsys.readouterr().err
 
 
