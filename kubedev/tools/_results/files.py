@@ -1,5 +1,6 @@
 """Read students' results files as they arrive, and name every file that doesn't count."""
 
+import glob
 import io
 import json
 import os
@@ -8,11 +9,13 @@ import zipfile
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from fnmatch import fnmatch
 from pathlib import Path
 from typing import Any
 
 from kubedev.console import MAX_FILE_BYTES, read_bytes
 from kubedev.lab.progress_file import FILE, PROGRESS_KEY, STUDENT_KEY
+from kubedev.lab.teaching.lesson import STUDENT_MARKER
 from kubedev.views.texts import ui_text
 
 _Path = Path | zipfile.Path
@@ -53,7 +56,7 @@ def read_students(paths: Sequence[Path]) -> tuple[list[Student], list[str]]:
     """Return the students whose results are in these files and folders, and a note on each file that doesn't count."""
     students: list[Student] = []
     notes: list[str] = []
-    for path in paths:
+    for path in _expand_wildcards(paths, notes):
         before = len(notes)
         found = list(_read_all(path, notes, set())) if path.suffix or path.exists() else []
         if not found and len(notes) == before:
@@ -61,6 +64,17 @@ def read_students(paths: Sequence[Path]) -> tuple[list[Student], list[str]]:
         for student in found:
             _add(student, students, notes)
     return students, notes
+
+
+def _expand_wildcards(paths: Sequence[Path], notes: list[str]) -> Iterator[Path]:
+    """Expand `*` and `?`, because the shells of Windows don't."""
+    for path in paths:
+        if os.path.lexists(path) or not {"*", "?"} & set(str(path)):
+            yield path
+        elif matches := glob.glob(str(path).replace("[", "[[]")):
+            yield from map(Path, sorted(matches))
+        else:
+            notes.append(f"Skipped {path}: no file matches it.")
 
 
 def _add(student: Student, students: list[Student], notes: list[str]) -> None:
@@ -114,7 +128,8 @@ def _read_all(path: _Path, notes: list[str], parents: set[str]) -> Iterator[Stud
             folder = zipfile.Path(archive)
         children: list[_Path] = [*folder.iterdir()]
         children.sort(key=lambda child: child.name)
-        if any(child.name == FILE.name for child in children):
+        names = {child.name for child in children}
+        if FILE.name in names:
             yield from _read_all(folder / FILE.name, notes, inside)
             if others := _results_among([child for child in children if child.name != FILE.name], depth=1):
                 notes.append(
@@ -124,6 +139,13 @@ def _read_all(path: _Path, notes: list[str], parents: set[str]) -> Iterator[Stud
             return
         if parents and not children:
             raise ValueError("it is empty")
+        if STUDENT_MARKER.name in names or {"docs", "glossary.md"} <= names:  # a lab folder without answers
+            notes.append(ui_text("progress.none", folder=path, file=FILE))
+            children = [
+                child
+                for child in children
+                if fnmatch(child.name, "[!.]*.json") or _results_among([child], _MAX_DEPTH)
+            ]
         for child in children:
             if child.is_dir() and child.name.startswith((".", "__MACOSX")):
                 notes.append(f"Skipped {child}: it is a hidden folder.")

@@ -4,6 +4,7 @@ import csv
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 import zipfile
@@ -16,13 +17,16 @@ from kubedev.lab.teaching._tasks import read_course
 from kubedev.tools import progress
 from kubedev.tools._results.files import read_students
 from kubedev.tools._results.summary import DIAGNOSES, OUTCOMES
+from kubedev.tools.lab_copies import prepare_student_copy
 from tests.conftest import ROOT
+from tests.support.system import needs_symlinks, needs_unix_files
 
 
-def test_a_folder_name_that_looks_like_markup_is_shown_as_it_is(tmp_path, monkeypatch, capsys):
-    folder = tmp_path / "[bold]ada:smile:"
+@pytest.mark.parametrize("name", ["[bold]ada", pytest.param("ada:smile:", marks=needs_unix_files)])
+def test_a_folder_name_that_looks_like_markup_is_shown_as_it_is(name, tmp_path, monkeypatch, capsys):
+    folder = tmp_path / name
     folder.mkdir()
-    (folder / FILE).write_text(json.dumps({PROGRESS_KEY: {"00:ask:one": True}}))
+    (folder / FILE).write_text(json.dumps({PROGRESS_KEY: {"00:ask:one": True}}), "utf-8")
     monkeypatch.chdir(tmp_path)
     assert progress.main([folder.name]) == 0
     assert folder.name in capsys.readouterr().out
@@ -68,7 +72,7 @@ def csv_rows():
 def test_a_class_is_counted_without_its_damaged_and_duplicate_files(inbox, capsys):
     assert progress.main(["inbox", "--csv", "out.csv", "--html", "out.html"]) == 0
     printed = capsys.readouterr().out
-    skipped = re.findall(r"Skipped inbox/(.*?):", printed)
+    skipped = re.findall(r"Skipped inbox.(.*?):", printed)
     assert sorted(skipped) == ["ada.json", "cut.json", "list.json", "words.json"]
     assert all(name in Path("out.html").read_text("utf-8") for name in skipped)
     found = {(row["name"], row["item"]): (row["result"], row["first_answer"]) for row in csv_rows()}
@@ -87,7 +91,7 @@ def test_a_class_is_counted_without_its_damaged_and_duplicate_files(inbox, capsy
 )
 def test_a_students_text_stays_text(name, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
-    Path("one.json").write_text(results(name, {name: True}, **{name: {"first": name}}))
+    Path("one.json").write_text(results(name, {name: True}, **{name: {"first": name}}), "utf-8")
     assert progress.main(["one.json", "--csv", "out.csv", "--html", "out.html"]) == 0
     assert "\x1b" not in capsys.readouterr().out
     assert "<script>" not in Path("out.html").read_text("utf-8")
@@ -103,17 +107,17 @@ def test_downloads_in_a_lab_folder_are_not_left_out_silently(inbox):
 
 
 def test_a_students_file_is_never_overwritten(inbox):
-    before = (inbox / "ada.json").read_text()
+    before = (inbox / "ada.json").read_text("utf-8")
     with pytest.raises(SystemExit, match="2"):
         progress.main(["--csv", "inbox/ada.json", "inbox/bo.json"])
-    assert (inbox / "ada.json").read_text() == before
+    assert (inbox / "ada.json").read_text("utf-8") == before
 
 
 def test_the_files_are_written_even_if_printing_fails(tmp_path, monkeypatch):
     def stop_reading(*_):
         raise BrokenPipeError
 
-    (tmp_path / "ada.json").write_text('{"progress": {"00:node_status-check": true}}')
+    (tmp_path / "ada.json").write_text('{"progress": {"00:node_status-check": true}}', "utf-8")
     monkeypatch.setattr(progress.Console, "print", stop_reading)
     with pytest.raises(BrokenPipeError):
         progress.main([str(tmp_path / "ada.json"), "--csv", str(tmp_path / "class.csv")])
@@ -139,7 +143,7 @@ def test_every_file_is_read_or_named(tmp_path):
         "bo": one("Bo"),
         ".kubedev-answers (1).json": one("Flo"),
     }.items():
-        (tmp_path / name).write_text(text)
+        (tmp_path / name).write_text(text, "utf-8")
     problems = {
         "cut.zip": inner[:-30],
         "photo.png": b"\x89PNG\xff",
@@ -149,18 +153,17 @@ def test_every_file_is_read_or_named(tmp_path):
     problems["flipped.zip"] = inner[:45] + b"\0\0\0\0" + inner[49:]
     for name, data in problems.items():
         (tmp_path / name).write_bytes(data)
-    (tmp_path / "loop").symlink_to(tmp_path)
     (tmp_path / ".git").mkdir()
     students, notes = read_students([tmp_path])
     assert sorted(student.name for student in students) == ["Ada", "Bo", "Cy", "Di", "Ed", "Flo"]
-    for name in (*problems, "essay.pdf", "lms.zip/cy.zip", "loop", ".git"):
+    for name in (*problems, "essay.pdf", str(Path("lms.zip/cy.zip")), ".git"):
         assert sum(name in note for note in notes) == 1, name
 
 
 def test_a_renamed_file_next_to_an_answers_file_is_named(tmp_path):
-    (tmp_path / FILE).write_text(results("Ada", {QUESTION: True}))
-    (tmp_path / "bo.txt").write_text(results("Bo", {QUESTION: True}))
-    (tmp_path / "README.md").write_text("# Labs")
+    (tmp_path / FILE).write_text(results("Ada", {QUESTION: True}), "utf-8")
+    (tmp_path / "bo.txt").write_text(results("Bo", {QUESTION: True}), "utf-8")
+    (tmp_path / "README.md").write_text("# Labs", "utf-8")
     (note,) = read_students([tmp_path])[1]
     assert "bo.txt" in note
 
@@ -168,7 +171,7 @@ def test_a_renamed_file_next_to_an_answers_file_is_named(tmp_path):
 def test_two_students_who_started_from_one_folder_both_count(tmp_path):
     for name, right in (("Ada", True), ("Bo", False)):
         saved = {"student": {"id": "copied", "name": name}, PROGRESS_KEY: {QUESTION: right}}
-        (tmp_path / f"{name}.json").write_text(json.dumps(saved))
+        (tmp_path / f"{name}.json").write_text(json.dumps(saved), "utf-8")
     assert len(read_students([tmp_path])[0]) == 2
 
 
@@ -186,8 +189,8 @@ def test_two_sessions_of_one_person_are_merged_on_request(second_name, options, 
     monkeypatch.chdir(tmp_path)
     Path("in").mkdir()
     before = results("Zoë M", {QUESTION: False, EXERCISE: False}, **{QUESTION: {"first": WRONG}})
-    Path("in/before.json").write_text(before)
-    Path("in/after.json").write_text(results(second_name, {QUESTION: True, EXERCISE: True}))
+    Path("in/before.json").write_text(before, "utf-8")
+    Path("in/after.json").write_text(results(second_name, {QUESTION: True, EXERCISE: True}), "utf-8")
     assert progress.main(["in", "--csv", "out.csv", *options]) == 0
     found = [(row["result"], row["first_answer"]) for row in csv_rows() if row["item"] in QUESTION + EXERCISE]
     assert len(found) == 2 * count
@@ -209,8 +212,8 @@ def test_the_report_has_each_students_totals_with_diagnoses_apart_from_repairs(t
         "19:diagnose:incident-2": False,
         "19:diagnose:incident-9": True,
     }
-    Path("old.json").write_text(results("Old", repaired | {"19:ask:free-gpus": True}))
-    Path("new.json").write_text(results("New", repaired | diagnosed))
+    Path("old.json").write_text(results("Old", repaired | {"19:ask:free-gpus": True}), "utf-8")
+    Path("new.json").write_text(results("New", repaired | diagnosed), "utf-8")
     assert progress.main(["old.json", "new.json", "--html", "out.html", "--csv", "out.csv"]) == 0
     printed, page = capsys.readouterr().out, Path("out.html").read_text("utf-8")
     for row in (
@@ -231,7 +234,7 @@ def test_a_task_that_a_finished_lab_gained_later_is_not_held_against_the_student
     lab = next(lab for lab in read_course(tmp_path) if lab.number == "03")
     monkeypatch.setattr(lab.lesson, "added_later", {"frozen-plugin"})
     Path("ada.json").write_text(
-        results("Ada", {task.key: True for task in lab.required() if task.key != QUESTION})
+        results("Ada", {task.key: True for task in lab.required() if task.key != QUESTION}), "utf-8"
     )
     assert progress.main(["ada.json", "--csv", "out.csv"]) == 0
     assert re.search(r"Ada +(\d) of \1 +(\d) of \2", capsys.readouterr().out)
@@ -242,11 +245,11 @@ def test_a_task_that_a_finished_lab_gained_later_is_not_held_against_the_student
 def test_the_manuals_commands_run_as_they_are_printed(tmp_path):
     page = (ROOT / "labs/docs/results.md").read_text("utf-8")
     (tmp_path / "results").mkdir()
-    (tmp_path / "results/example.json").write_text(re.search(r"```json\n(.*?)```", page, re.S)[1])
+    (tmp_path / "results/example.json").write_text(re.search(r"```json\n(.*?)```", page, re.S)[1], "utf-8")
     (tmp_path / "results/kubedev-results-ada-lovelace.json").write_text(
-        results("Ada Lovelace", {QUESTION: True})
+        results("Ada Lovelace", {QUESTION: True}), "utf-8"
     )
-    (tmp_path / "results/kubedev-results-5f0c1e.json").write_text(results("", {EXERCISE: True}))
+    (tmp_path / "results/kubedev-results-5f0c1e.json").write_text(results("", {EXERCISE: True}), "utf-8")
     blocks = re.findall(r"```(?:bash|sh)\n(.*?)```", page, re.S)
     assert blocks
     environment = os.environ | {"PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"}
@@ -259,3 +262,36 @@ def test_the_manuals_commands_run_as_they_are_printed(tmp_path):
         assert "Skipped" not in done.stdout
         for written in re.findall(r"--(?:html|csv) (\S+)", block):
             assert "Ada Lovelace" in (tmp_path / written).read_text("utf-8")
+
+
+@needs_symlinks
+def test_a_folder_that_contains_itself_is_named_once(tmp_path):
+    (tmp_path / "loop").symlink_to(tmp_path)
+    (note,) = read_students([tmp_path])[1]
+    assert "loop" in note
+
+
+def test_wildcards_work_without_a_shell(tmp_path):
+    folder = tmp_path / "class [b]"
+    folder.mkdir()
+    for name in ("Ada.json", "Bo.json", "Cy.txt"):
+        (folder / name).write_text(results(Path(name).stem, {QUESTION: True}), "utf-8")
+    students, (note,) = read_students([folder / "*.json", folder / "*.zip"])
+    assert [student.name for student in students] == ["Ada", "Bo"]
+    assert "*.zip" in note
+
+
+@pytest.mark.parametrize("is_student_copy", [True, False])
+def test_the_courses_own_files_are_not_taken_for_damaged_results(tmp_path, is_student_copy):
+    folder = tmp_path / "labs"
+    if is_student_copy:
+        prepare_student_copy(folder)
+    else:
+        shutil.copytree(ROOT / "labs", folder, ignore=shutil.ignore_patterns(FILE.name))
+    for path in (folder, tmp_path):
+        students, (note,) = read_students([path])
+        assert (students, FILE.name in note) == ([], True)
+    (folder / "ada.txt").write_text(results("Ada", {QUESTION: True}), "utf-8")
+    (folder / "cut.json").write_text("{", "utf-8")
+    (student,), (_, note) = read_students([folder])
+    assert (student.name, "cut.json" in note) == ("Ada", True)
