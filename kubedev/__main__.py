@@ -84,6 +84,8 @@ def _run(argv: Sequence[str] | None) -> int:
 
 
 def _missing_package_message(command: str, name: str) -> str:
+    if name == "grpc" and sys.platform == "win32":  # Installing it wouldn't help.
+        return f"kubedev {command} needs gRPC over Unix sockets, so it doesn't run on Windows."
     message = f"kubedev {command} needs {name}, which isn't installed. {install_advice(name)}"
     if name == "grpc":
         message += (

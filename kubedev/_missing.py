@@ -19,8 +19,8 @@ def install_advice(module: str) -> str:
     package = _PACKAGES.get(module, module)
     if sys.prefix == sys.base_prefix:
         return (
-            "If you installed kubedev in a virtual environment, activate that first, as in "
-            f"`source .venv/bin/activate`. Otherwise, run `pip install {package}`."
+            "If you installed kubedev in a virtual environment, activate that first. "
+            f"Otherwise, run `pip install {package}`."
         )
     return f"To get it, run `pip install {package}` in the virtual environment at {sys.prefix}."
 

@@ -238,7 +238,7 @@ def write(text: str, should_stop: Callable[[], bool]) -> None:
     """
     unwritten = f"{text}\n".encode(errors="backslashreplace")
     while unwritten and not should_stop():
-        if select.select([], [1], [], 0.1)[1]:
+        if sys.platform == "win32" or select.select([], [1], [], 0.1)[1]:  # Windows only selects sockets.
             try:
                 unwritten = unwritten[os.write(1, unwritten[:_PIPE_BUF]) :]
             except BrokenPipeError:

@@ -1,6 +1,7 @@
 """Split a command line into words as a shell would, and parse kubectl's flags."""
 
 import re
+import sys
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
@@ -49,6 +50,7 @@ WORD_PART = re.compile(
     r"""'(?P<single>[^']*)'|"(?P<double>(?:[^"\\]|\\.)*)"|\\(?P<escaped>.)|(?P<plain>.)""", re.S
 )
 SHELL_EXPANSION = re.compile(r"\$[\w({]|`")
+_FILE_FLAGS = ("-f", "--filename", "--patch-file")
 
 
 def split_words(command: str) -> list[str]:
@@ -84,12 +86,20 @@ def split_pipeline(command: str) -> list[list[str]]:
                 stages.append(words := [])
         elif part["double"] is not None:
             word = (word or "") + re.sub(r'\\(["\\$`])', r"\1", part["double"])
+        elif part["escaped"] not in (None, " ", "'") and _is_windows_path(words, word or ""):
+            word = (word or "") + part[0]
         else:
             word = (word or "") + part[part.lastgroup or 0]
     words += [] if word is None else [word]
     if len(stages) > 1 and not all(stages):
         raise KubectlError("error: a pipe needs a command on each side of the |")
     return [stages[0][1:] if stages[0][:1] == ["kubectl"] else stages[0], *stages[1:]]
+
+
+def _is_windows_path(before: Sequence[str], word: str) -> bool:
+    """Return whether a word names a file on Windows, where a backslash separates folders instead of escaping."""
+    follows_flag = bool(before) and before[-1] in _FILE_FLAGS
+    return sys.platform == "win32" and (follows_flag or word.startswith(_FILE_FLAGS))
 
 
 def _shell_syntax_error(character: str) -> KubectlError:

@@ -18,7 +18,7 @@ _SHELLS = {"bash", "cmd", "dash", "eval", "ksh", "powershell", "pwsh", "sh", "wa
 """Programs whose arguments can be whole scripts."""
 _WRAPPERS = {
     *("call", "command", "doas", "env", "exec", "nice", "nohup", "parallel", "setsid", "stdbuf"),
-    *("sudo", "time", "timeout", "xargs", "k3s", "microk8s", "minikube"),
+    *("sudo", "time", "timeout", "xargs", "k3s", "microk8s", "minikube", "start", "wsl"),
 }
 """Programs that run the command that follows their own options."""
 
@@ -50,7 +50,8 @@ def _commands(script: str) -> Iterator[list[str]]:
 
 
 def _program(word: str) -> str:
-    return re.split(r"[/\\]", word)[-1].removesuffix(".exe")
+    """Return a program's name in lowercase, because Windows and macOS ignore its case."""
+    return re.sub(r"\.(exe|bat|cmd)$", "", re.split(r"[/\\]", word)[-1].lower())
 
 
 def _is_kubectl(words: Sequence[str]) -> bool:

@@ -19,8 +19,7 @@ SCRIPT_MAGICS = ("bash", "sh", "script", "cmd")
 MESSAGE = f"""\
 This would run the real kubectl on the cluster in your own kubeconfig, so kubedev stopped it.
 To use the lab's simulated cluster, write %kubectl, as in: %kubectl get pods
-If you do mean your real cluster, put {VARIABLE}=1 in front of the command, or run %env {VARIABLE}=1 \
-to allow it until the kernel restarts."""
+If you do mean your real cluster, run %env {VARIABLE}=1 to allow it until the kernel restarts."""
 WARNING = """\
 Warning: this runs the real kubectl on the cluster in your own kubeconfig. \
 For the simulated cluster, write %kubectl, as in: %kubectl get pods"""

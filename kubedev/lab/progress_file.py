@@ -126,12 +126,12 @@ def _save(values: Mapping[str, Any]) -> None:
     with suppress(OSError):  # In a read-only folder, answers just aren't saved.
         text = json.dumps(values, indent=1)
         if sys.platform == "emscripten" or not FILE.is_file() or FILE.is_symlink():
-            FILE.write_text(text)
+            FILE.write_text(text, "utf-8")
             return
         # Another notebook's kernel must never read half a file, because it would then save over all of the answers.
         draft = FILE.with_name(f"{FILE.name}.{os.getpid()}")
         try:
-            draft.write_text(text)
+            draft.write_text(text, "utf-8")
             draft.replace(FILE)
         finally:
             draft.unlink(missing_ok=True)

@@ -21,7 +21,7 @@ from urllib.parse import quote
 
 from kubedev.console import STOP_SIGNALS, Parser, describe_error, escape_control_chars
 from kubedev.lab.teaching.lesson import STUDENT_MARKER
-from kubedev.tools.jupyter.kernels import exit_on_signals, private_folder, transport
+from kubedev.tools.jupyter.kernels import exit_on_signals, private_folder, transport_settings
 from kubedev.tools.lab_copies import prepare_student_copy, prepare_work_folder
 from kubedev.tools.notebooks import BadNotebookError, UnknownLabError, find, require_file, section_cell
 from kubedev.views.texts import ui_text
@@ -172,7 +172,7 @@ def _serve(notebook: Path, cell: str, port: int, *, open_browser: bool) -> None:
             "ServerApp.allow_root": True,  # Containers often run as root.
             "ServerApp.open_browser": open_browser,
             "Application.log_level": "WARN",
-            "KernelManager.transport": transport(),
+            **{f"KernelManager.{name}": value for name, value in transport_settings().items()},
             "LanguageServerManager.autodetect": False,  # Detection runs npm, which writes to the user's home.
             "IdentityProvider.token": token,
             **_export_settings(),

@@ -116,7 +116,9 @@ def _from_file(location: str) -> Plugin:
     A class matches if it is defined in the file and has a `resource` attribute. Without `NAME`, a class is skipped if
     another class in the file inherits from it.
     """
-    path, _, class_name = location.partition(":")
+    drive, rest = os.path.splitdrive(location)
+    file, _, class_name = rest.partition(":")
+    path = drive + file
     try:
         namespace = runpy.run_path(path)
     except Exception as error:

@@ -3,6 +3,7 @@
 import json
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from kubedev.console import Parser, describe_error, read_file
@@ -43,10 +44,11 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _confirm(question: str) -> bool:
     """Ask the user to confirm. Return False if standard input isn't a terminal."""
-    if not sys.stdin.isatty():
-        print(ui_text("reset.no-terminal"), file=sys.stderr)
-        return False
-    return input(question).strip().lower() in ("y", "yes")
+    if sys.stdin.isatty():
+        with suppress(EOFError):  # On Windows, even NUL counts as a terminal.
+            return input(question).strip().lower() in ("y", "yes")
+    print(ui_text("reset.no-terminal"), file=sys.stderr)
+    return False
 
 
 def delete_answers(file: Path, labs: Sequence[str]) -> None:
@@ -59,4 +61,4 @@ def delete_answers(file: Path, labs: Sequence[str]) -> None:
     remaining = {key: value for key, value in saved.items() if key[:2] not in labs}
     remaining[PROGRESS_KEY] = {key: value for key, value in progress.items() if key[:2] not in labs}
     with atomic_write(file) as temp_file:
-        temp_file.write_text(json.dumps(remaining, indent=1))
+        temp_file.write_text(json.dumps(remaining, indent=1), "utf-8")

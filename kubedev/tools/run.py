@@ -11,6 +11,7 @@ from pathlib import Path
 from threading import current_thread, main_thread
 
 from jupyter_client.kernelspec import NoSuchKernel
+from jupyter_core.utils import ensure_event_loop
 from nbclient import NotebookClient
 from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernelError
 from nbformat import NotebookNode
@@ -146,6 +147,7 @@ def new_kernel(
     The kernel process's standard error is discarded. No cell output is lost, because that arrives as Jupyter messages.
     Only noise at exit is hidden, such as a library's warning about a closed channel.
     """
+    ensure_event_loop(prefer_selector_loop=True)  # The default loop on Windows can't watch ZeroMQ's sockets.
     with ExitStack() as cleanup:
         with KERNEL_START_LOCK:
             private = cleanup.enter_context(private_folder(set_environment=current_thread() is main_thread()))

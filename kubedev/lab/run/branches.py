@@ -312,7 +312,7 @@ class Branches:
             HistoryError: If the run contains an object of your own, such as a scheduler plugin.
             OSError: If the file can't be written.
         """
-        Path(path).write_text(self.history.to_json())
+        Path(path).write_text(self.history.to_json(), "utf-8")
 
     def load(self, path: str | Path) -> None:
         """Load an exported run as a fork, at its last step. Call `go_live` to make it the live run.

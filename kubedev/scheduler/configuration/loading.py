@@ -1,6 +1,6 @@
 """Load a configuration file in the same way as kube-scheduler.
 
-    configuration = load_configuration(Path("scheduler.yaml").read_text())
+    configuration = load_configuration(Path("scheduler.yaml").read_text("utf-8"))
     configuration.profiles[0].at("filter")
 
 Go source: `cmd/kube-scheduler/app/server.go: Setup`.

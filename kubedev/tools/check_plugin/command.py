@@ -109,7 +109,7 @@ def _require_writable(file: str | None) -> None:
     if file is not None:
         path = Path(file)
         existed = path.exists()
-        with path.open("a"):
+        with path.open("a", encoding="utf-8"):
             pass
         if not existed:
             path.unlink()

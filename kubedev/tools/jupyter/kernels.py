@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+import zmq
 from traitlets.config import Config
 
 from kubedev.console import STOP_SIGNALS, is_terminal
@@ -47,8 +48,15 @@ SHUTDOWN_SECONDS = 20.0
 
 def kernel_settings(folder: Path) -> Config:
     """Return the Jupyter settings for a kernel that keeps its connection file and sockets in `folder`."""
-    manager = {"transport": transport(), "connection_file": f"{folder}/kernel.json"}
+    manager = {**transport_settings(), "connection_file": f"{folder}/kernel.json"}
     return Config(KernelManager={**manager, "shutdown_wait_time": SHUTDOWN_SECONDS})
+
+
+def transport_settings() -> dict[str, str]:
+    """Return a kernel manager's transport settings. Other users can reach a TCP port, so its traffic is encrypted."""
+    if transport() == "tcp" and zmq.has("curve"):
+        return {"transport": "tcp", "transport_encryption": "auto"}
+    return {"transport": transport()}
 
 
 def transport() -> str:

@@ -1,9 +1,8 @@
 """The full-screen terminal view of `kubedev kubelet`, with resources, pods, recent events and a command prompt."""
 
 import os
-import termios
+import sys
 import threading
-import tty
 from collections import deque
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -19,6 +18,10 @@ from kubedev.kubelet.kubelet import KubeletState
 from kubedev.kubelet.pods import api_phase
 from kubedev.tools.kubelet.json_lines import Line, capacity_line, device_lines
 from kubedev.tools.kubelet.runner import KubeletTool
+
+if sys.platform != "win32":
+    import termios
+    import tty
 
 __all__ = ["edit_line", "render_screen", "run_on_terminal"]
 

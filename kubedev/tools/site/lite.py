@@ -158,7 +158,7 @@ def _run_jupyterlite(labs: Path, lite: Path, out: Path, kernel: dict[str, object
     contents = lite / "contents"
     _copy_labs(labs, contents)
     workspace = lite / "default.jupyterlab-workspace"
-    workspace.write_text(json.dumps(_workspace(all_labs(labs)[0].name)))
+    workspace.write_text(json.dumps(_workspace(all_labs(labs)[0].name)), "utf-8")
     config = {
         "LiteBuildConfig": {
             "contents": [str(contents)],
@@ -171,7 +171,7 @@ def _run_jupyterlite(labs: Path, lite: Path, out: Path, kernel: dict[str, object
             "workspaces": [str(workspace)],
         }
     }
-    (lite / "jupyter_lite_config.json").write_text(json.dumps(config))
+    (lite / "jupyter_lite_config.json").write_text(json.dumps(config), "utf-8")
     overrides = json.loads((_SETTINGS_DIR / "overrides.json").read_text("utf-8"))
     del overrides["@jupyter-widgets/jupyterlab-manager:plugin"]  # Saved widgets can't be shown here.
     page = {
@@ -185,7 +185,7 @@ def _run_jupyterlite(labs: Path, lite: Path, out: Path, kernel: dict[str, object
             "settingsOverrides": overrides,
         },
     }
-    (lite / "jupyter-lite.json").write_text(json.dumps(page))
+    (lite / "jupyter-lite.json").write_text(json.dumps(page), "utf-8")
     command = [sys.executable, "-m", "jupyterlite_core", "build", "--lite-dir", str(lite)]
     result = subprocess.run(command, cwd=lite, capture_output=True, text=True)
     if result.returncode:

@@ -1,7 +1,9 @@
 """Draw LaTeX as SVG with MathJax, which JupyterLab uses too. It runs in QuickJS, so it needs no browser."""
 
 import re
+import threading
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from importlib.resources import files
 from xml.etree import ElementTree
@@ -12,6 +14,7 @@ _FONT_SIZE = 24  # reveal/check.js needs this to work out a formula's size on a 
 _EX = 0.442 * _FONT_SIZE  # MathJax gives lengths in ex, the height of its font's letter x.
 _INLINE_SCALE, _DISPLAYED_SCALE = 1.15, 1.35  # The formulas' font has smaller letters than the slides' font.
 _NAMESPACE = "http://www.w3.org/2000/svg"
+_STACK_BYTES = 4 << 20  # On Windows, QuickJS needs four times its default for the same formulas.
 _SETTINGS = """
 var global = globalThis;
 var MathJax = {
@@ -50,7 +53,12 @@ class FormulaError(KubedevError, ValueError):
 @cache
 def draw_formula(latex: str, *, is_displayed: bool) -> str:
     """Return LaTeX as an SVG element that has the size and the color of the text around it."""
-    drawing = _drawing(latex, is_displayed=is_displayed)
+    usual_size = threading.stack_size(2 * _STACK_BYTES)  # The main thread's stack is too small on Windows.
+    try:
+        with ThreadPoolExecutor(1) as pool:
+            drawing = pool.submit(_drawing, latex, is_displayed=is_displayed).result()
+    finally:
+        threading.stack_size(usual_size)
     # A formula with a \tag is as wide as its container, so the drawing goes in a frame of its smallest width.
     lengths = dict(re.findall(r"([\w-]+): (-?[\d.]+)", drawing.attrib["style"]))
     width = _EX * float(lengths.get("min-width") or drawing.attrib["width"].removesuffix("ex"))
@@ -102,6 +110,7 @@ def _converter() -> Callable[[str, bool, float, float], str]:
 
     scripts = files("mathjax") / "static" / "mathjax" / "es5"
     context = quickjs.Context()
+    context.set_max_stack_size(_STACK_BYTES)
     context.add_callable("read", lambda path: (scripts / path).read_text("utf-8"))
     context.eval(_SETTINGS + 'MathJax.loader.require("startup.js");')
     while context.execute_pending_job():

@@ -62,6 +62,7 @@ def run_browser(*arguments: str) -> str:
             program,
             "--headless",
             "--disable-gpu",
+            "--disable-background-networking",
             f"--user-data-dir={profile}",
             "--virtual-time-budget=60000",  # Gives diagrams and charts time to be drawn.
             *arguments,
