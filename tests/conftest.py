@@ -6,10 +6,13 @@ import signal
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
+from urllib.request import getproxies
 
 import hypothesis
 import pytest
 
+from kubedev.wire.socket_dir import create_private_directory
+from kubedev.wire.temp_dirs import remove_folder
 from tests.support.measurements import (  # noqa: F401 (pytest finds fixtures and hooks here)
     measure,
     pytest_addoption,
@@ -24,6 +27,9 @@ ROOT = Path(__file__).parents[1]
 # A shell starts background jobs with SIGINT ignored, and the tests' subprocesses would inherit that.
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     signal.signal(signal.SIGINT, signal.default_int_handler)
+
+# A company's proxy can't reach the servers that the tests start.
+os.environ["no_proxy"] = f"127.0.0.1,localhost,{getproxies().get('no', '')}".rstrip(",")
 
 # By default, a worker spends a fifth of its time collecting garbage. Benchmarks don't use workers.
 if os.environ.get("PYTEST_XDIST_WORKER"):
@@ -88,6 +94,14 @@ def restore_signal_handlers() -> Iterator[None]:
     for number, handler in zip(numbers, before, strict=True):
         if signal.getsignal(number) is not handler:
             signal.signal(number, handler)
+
+
+@pytest.fixture
+def socket_folder() -> Iterator[Path]:
+    """Return a temporary folder for sockets. On macOS, `tmp_path` is too long for them."""
+    folder = create_private_directory()
+    yield Path(folder)
+    remove_folder(folder)
 
 
 @pytest.fixture(scope="session")

@@ -38,7 +38,9 @@ class LabServer:
         command = command or (sys.executable, "-m", "kubedev")
         settings = home.with_name(f"{home.name}-settings")
         settings.mkdir(parents=True, exist_ok=True)
-        (settings / "jupyter_lab_config.json").write_text('{"LabApp": {"expose_app_in_browser": true}}')
+        (settings / "jupyter_lab_config.json").write_text(
+            '{"LabApp": {"expose_app_in_browser": true}}', "utf-8"
+        )
         self.process = subprocess.Popen(
             [*command, "lab", *([str(notebook)] if notebook else []), "--no-browser", *arguments],
             env={**private_environment(home), MARK: self.mark, "JUPYTER_CONFIG_PATH": str(settings)},

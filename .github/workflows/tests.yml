@@ -18,9 +18,8 @@ jobs:
         os: [ubuntu-latest, macos-latest, windows-latest]
         python: ["3.11", "3.15"]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 30
+    timeout-minutes: 45
     steps:
-      - run: git config --global core.autocrlf false
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v7
         with:
@@ -28,12 +27,7 @@ jobs:
       - run: pip install -e ".[test]"
       - name: Run three labs
         run: kubedev run 00 02 08
-      - name: Test the simulator's core
-        run: pytest tests/unit/core tests/unit/deviceplugin -m "not slow"
-        env:
-          PYTHONUTF8: "1" # the tests read their data files without naming an encoding
       - name: Run all of the quick tests
-        if: runner.os == 'Linux'
         run: pytest -n 3 --dist loadscope
 
   full:

@@ -38,7 +38,7 @@ def pod_spec():
 def write_job(path, pods):
     job = {"parallelism": pods, "completions": pods, "template": {"spec": pod_spec()}}
     job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "trainer"}, "spec": job}
-    path.write_text(json.dumps(job))
+    path.write_text(json.dumps(job), "utf-8")
 
 
 def run_place(directory):
@@ -55,8 +55,10 @@ def run_scheduler(real, count):
     """Return the seconds from the scheduler's first attempt to its last binding, which leaves out its startup."""
     real.start_scheduler("--vmodule=schedule_one=3")
     log = real.log_path("kube-scheduler")
-    real.wait_for(lambda: log.read_text().count("Successfully bound pod") >= count, "every pod to be bound")
-    lines = [line for line in log.read_text().splitlines() if "schedule_one.go" in line]
+    real.wait_for(
+        lambda: log.read_text("utf-8").count("Successfully bound pod") >= count, "every pod to be bound"
+    )
+    lines = [line for line in log.read_text("utf-8").splitlines() if "schedule_one.go" in line]
     first, last = (datetime.strptime(line.split()[1], "%H:%M:%S.%f") for line in (lines[0], lines[-1]))
     return (last - first).total_seconds() % 86_400  # the log's clock wraps at midnight
 
@@ -73,7 +75,7 @@ def test_place_is_faster_than_a_real_scheduler(benchmark, measure, tmp_path):
             real.request("POST", "/api/v1/nodes", node(number, real.version))
         succeeded, dump = real.kubectl(["get", "nodes,pods", "-A", "-o", "json"])
         assert succeeded, dump
-        (tmp_path / "dump.json").write_text(dump)
+        (tmp_path / "dump.json").write_text(dump, "utf-8")
         for number in range(pods):
             metadata = {"name": f"trainer-{number}", "namespace": "default"}
             real.create({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": pod_spec()})
@@ -93,7 +95,7 @@ def test_place_is_faster_than_the_earlier_release(benchmark, measure, tmp_path):
         pytest.skip("only runs with --benchmark-enable")
     dump, job = tmp_path / "dump.json", tmp_path / "job.json"
     nodes = [node(number, "v1.34.3") for number in range(1_000)]
-    dump.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": nodes}))
+    dump.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": nodes}), "utf-8")
     write_job(job, 2_000)
     command = ("-m", "kubedev", "place", str(dump), "-f", str(job), "--json")
     cost = benchmark.pedantic(run_python, args=command, rounds=1)

@@ -71,7 +71,7 @@ def test_listing_every_waiting_pod(benchmark, measure, tmp_path, nodes):
     waiting, path = nodes // 5, tmp_path / "dump.json"
     *running, _ = dump.objects(nodes, 10 * nodes)
     items = [*running, *map(waiting_pod, range(waiting))]
-    path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+    path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}), "utf-8")
     command = ("-m", "kubedev", "why", str(path))
     cost = benchmark.pedantic(run_python, args=command, rounds=1)
     before = run_python(*command, cwd=release_folder())

@@ -83,7 +83,7 @@ def test_manual_page_has_the_markers():
 
 
 def run_pytest(directory, *options):
-    (directory / "test_sorting.py").write_text(BENCHMARK)
+    (directory / "test_sorting.py").write_text(BENCHMARK, "utf-8")
     plugins = ["-p", "pytest_benchmark.plugin", "-p", "tests.support.measurements"]
     environment = {"PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONUTF8": "1"}
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
@@ -93,7 +93,7 @@ def run_pytest(directory, *options):
 
 def test_a_result_is_printed_and_written_and_a_missed_goal_does_not_fail_the_run(tmp_path):
     page = tmp_path / "page.md"
-    page.write_text(PAGE)
+    page.write_text(PAGE, "utf-8")
     output = run_pytest(
         tmp_path, "--benchmark-enable", "--measurements-markdown", "--measurements-page=page.md"
     )

@@ -36,4 +36,6 @@ def test_a_wrong_diagnosis_gets_evidence_and_only_the_first_one_is_saved(open_la
     assert overflowing(lab.page) == []
     diagnose("failed-gpu")
     expect(card.locator(".kdl-right")).to_be_visible()
-    assert json.loads((lab_server.folder / FILE).read_text())["progress"] == {"19:diagnose:incident-2": False}
+    assert json.loads((lab_server.folder / FILE).read_text("utf-8"))["progress"] == {
+        "19:diagnose:incident-2": False
+    }

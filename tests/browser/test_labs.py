@@ -55,7 +55,7 @@ def test_a_lab_runs_and_its_widgets_respond(opened, lab):
         use_one_of_each(opened.page, lesson)
         opened.settle()
         if lesson.questions:
-            progress = json.loads((opened.server.folder / FILE).read_text())[PROGRESS_KEY]
+            progress = json.loads((opened.server.folder / FILE).read_text("utf-8"))[PROGRESS_KEY]
             assert any(progress.get(f"{lesson.number}:ask:{name}") for name in lesson.questions)
     reveal_everything(opened.page)
     assert overflowing(opened.page) == []

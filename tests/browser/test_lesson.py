@@ -95,7 +95,7 @@ def test_tour_ask_explore_and_check_work_in_jupyterlab(open_lab, lab_server):
     expect(check.get_by_text("def allocatable")).to_be_visible()
 
     lab.settle()
-    progress = json.loads((folder / ".kubedev-answers.json").read_text())["progress"]
+    progress = json.loads((folder / ".kubedev-answers.json").read_text("utf-8"))["progress"]
     assert progress == {"90:ask:one-gpu-fails": False, "90:allocatable-check": False}
 
 

@@ -361,7 +361,9 @@ def test_kubectl_applies_the_readers_own_manifest(site: SitePage) -> None:
 
 def test_linked_source_files_are_part_of_the_site(site: SitePage) -> None:
     linked = {
-        name for lab in LABS for name in re.findall(r"\]\(\.\./(kubedev/core/\w+\.py)", lab.read_text())
+        name
+        for lab in LABS
+        for name in re.findall(r"\]\(\.\./(kubedev/core/\w+\.py)", lab.read_text("utf-8"))
     }
     assert linked
     for name in linked:

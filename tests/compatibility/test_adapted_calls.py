@@ -88,7 +88,7 @@ def test_the_terminal_view_takes_a_number_of_numa_nodes():
 
 
 def test_a_panel_offers_the_samples_that_it_is_given(tmp_path):
-    (tmp_path / "mine.yaml").write_text("kind: Pod # my sample")
+    (tmp_path / "mine.yaml").write_text("kind: Pod # my sample", "utf-8")
     with Lab("samples", nodes=1, transport="memory") as lab:
         assert "my sample" in str(Panel(lab, {"mine": tmp_path / "mine.yaml"}, None, False).get_state())
 

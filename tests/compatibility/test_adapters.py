@@ -8,6 +8,7 @@ from kubedev.cluster.events import ClockAdvanced
 from kubedev.lab import KubeletConfig, Lab, allocation_scene, numa_scene, timeline_scene
 from kubedev.lab.numa_machine import Machine, on
 from kubedev.views.live import LivePicture
+from tests.support.system import needs_unix_sockets
 
 
 def test_reserved_cpu_keeps_cpus_from_pods():
@@ -56,8 +57,9 @@ def test_a_live_picture_can_be_replaced_and_clicked():
     assert clicks == ["a0:unhealthy"]
 
 
-def test_plugin_child_reads_its_plugin_from_standard_input(tmp_path_factory):
-    socket = tmp_path_factory.mktemp("s") / "kubelet.sock"
+@needs_unix_sockets
+def test_plugin_child_reads_its_plugin_from_standard_input(socket_folder):
+    socket = socket_folder / "kubelet.sock"
     command = [sys.executable, "-m", "kubedev", "plugin", "--child", "--kubelet-socket", str(socket)]
     plugin = {"resource": "a.com/x", "devices": [["d0", "Healthy", [0]]], "options": [], "version": "v1beta1"}
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as child:

@@ -69,7 +69,7 @@ class Sandbox:
         code = {"cell_type": "code", "metadata": {}, "execution_count": None, "outputs": []}
         cells = [{**code, "id": f"cell-{i}", "source": source} for i, source in enumerate(sources)]
         path = self.folder / f"{name}.ipynb"
-        path.write_text(json.dumps({**NOTEBOOK, "cells": cells}))
+        path.write_text(json.dumps({**NOTEBOOK, "cells": cells}), "utf-8")
         return path
 
 
@@ -109,7 +109,7 @@ def test_unknown_option_is_named_and_escaped(sandbox: Sandbox, command: str) -> 
 
 @pytest.mark.parametrize("command", COMMANDS)
 def test_help_reports_a_full_disk(sandbox: Sandbox, command: str) -> None:
-    with open("/dev/full", "w") as full:
+    with open("/dev/full", "w", encoding="utf-8") as full:
         assert_exits_with(
             sandbox.run(command, "--help", stdout=full),
             1,
@@ -263,7 +263,7 @@ def test_a_plugin_waits_for_a_kubelet(sandbox: Sandbox, kind: str) -> None:
 
 @pytest.mark.parametrize("command", ["kubelet --dir d", "plugin --kubelet-socket d/kubelet.sock"])
 def test_kubelet_and_plugin_exit_with_an_error_on_a_full_disk(sandbox: Sandbox, command: str) -> None:
-    with open("/dev/full", "w") as full:
+    with open("/dev/full", "w", encoding="utf-8") as full:
         assert_exits_with(
             sandbox.run(*command.split(), stdout=full), 1, "standard output: No space left on device"
         )
@@ -457,7 +457,7 @@ def wait_for_default_sigint_handler(process: "subprocess.Popen[str]") -> None:
 
 
 def _catches_sigint(process: "subprocess.Popen[str]") -> bool:
-    caught = re.search(r"SigCgt:\s*([0-9a-f]+)", Path(f"/proc/{process.pid}/status").read_text())
+    caught = re.search(r"SigCgt:\s*([0-9a-f]+)", Path(f"/proc/{process.pid}/status").read_text("utf-8"))
     return bool(caught and int(caught[1], 16) & 1 << signal.SIGINT - 1)
 
 

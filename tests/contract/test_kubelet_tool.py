@@ -114,14 +114,15 @@ def test_session_with_allocations_health_changes_and_a_restart(directory: Path) 
 
 def test_plugin_class_from_a_file_works_with_the_kubelet(directory: Path) -> None:
     file, cards = directory / "mine.py", directory / "cards"
-    cards.write_text("g0 Healthy\ng1 Healthy\n")
+    cards.write_text("g0 Healthy\ng1 Healthy\n", "utf-8")
     file.write_text(
         "class Mine:\n"
         f"    resource = {GPU!r}\n"
         "    def get_device_plugin_options(self): return {}\n"
         "    def list_and_watch(self):\n"
         f"        return [dict(zip(('id', 'health'), line.split())) for line in open({str(cards)!r})]\n"
-        "    def allocate(self, device_ids): return {'envs': {'CARDS': ','.join(device_ids)}}\n"
+        "    def allocate(self, device_ids): return {'envs': {'CARDS': ','.join(device_ids)}}\n",
+        "utf-8",
     )
     tool = Tool(directory / "sockets")
     socket_path = tool.wait_for_event("listening")["socket"]
@@ -129,7 +130,7 @@ def test_plugin_class_from_a_file_works_with_the_kubelet(directory: Path) -> Non
     tool.wait_for_event("list", resource=GPU, devices=2, healthy=2)
     tool.send_line(f"allocate a {GPU}=2")
     assert sorted(tool.wait_for_event("container", pod="a")["envs"]["CARDS"].split(",")) == ["g0", "g1"]
-    cards.write_text("g0 healthy\ng1 Healthy\n")
+    cards.write_text("g0 healthy\ng1 Healthy\n", "utf-8")
     tool.wait_for_event("list", resource=GPU, devices=2, healthy=1)
     tool.send_line("restart")
     tool.wait_for_event("restarted")
@@ -151,7 +152,10 @@ def test_checkpoint_survives_a_restart_of_the_kubelet_command(directory: Path) -
     tool.process.terminate()
     assert tool.end() == 0
     plugin.stop()
-    assert json.loads((directory / CHECKPOINT).read_text())["Data"]["PodDeviceEntries"][0]["PodUID"] == "p1"
+    assert (
+        json.loads((directory / CHECKPOINT).read_text("utf-8"))["Data"]["PodDeviceEntries"][0]["PodUID"]
+        == "p1"
+    )
     tool = Tool(directory)
     tool.wait_for_event("node status", capacity={GPU: 0}, allocatable={GPU: 0})
     tool.send_line("devices")
@@ -162,7 +166,7 @@ def test_checkpoint_survives_a_restart_of_the_kubelet_command(directory: Path) -
 
 def test_corrupt_checkpoint_is_reported_and_the_kubelet_still_starts(directory: Path) -> None:
     (directory / CHECKPOINT).write_text(
-        '{"Data":{"PodDeviceEntries":null,"RegisteredDevices":{}},"Checksum":1}'
+        '{"Data":{"PodDeviceEntries":null,"RegisteredDevices":{}},"Checksum":1}', "utf-8"
     )
     tool = Tool(directory)
     assert "checkpoint is corrupted" in tool.wait_for_event("error")["error"]
@@ -256,7 +260,7 @@ def test_live_view_shows_resources_pods_and_events(directory: Path) -> None:
     plugin.stop()
     tool.post("quit")
     tool.run()
-    console = Console(width=100, record=True, file=open(os.devnull, "w"))  # noqa: SIM115
+    console = Console(width=100, record=True, file=open(os.devnull, "w", encoding="utf-8"))  # noqa: SIM115
     console.print(screen)
     text = console.export_text()
     assert "■ d0(p1) ■ d1(p1)" in text
@@ -363,7 +367,7 @@ def test_allocated_device_is_still_shown_after_the_plugin_drops_it(directory: Pa
     (line,) = device_lines(tool.state)
     assert line["plugin"] == "absent"
     assert line["devices"] == [{**held, "id": "d0"}, held]
-    console = Console(width=100, record=True, file=open(os.devnull, "w"))  # noqa: SIM115
+    console = Console(width=100, record=True, file=open(os.devnull, "w", encoding="utf-8"))  # noqa: SIM115
     console.print(render_screen(tool.state, lines, "", 40))
     assert "? d0(h) ? d1(h)" in console.export_text()
     shut_down(tool, plugin)
@@ -445,7 +449,7 @@ def test_control_characters_are_escaped_in_the_output(directory: Path) -> None:
     text = "\n".join(map(json_line, lines))
     assert not re.search("[\x00-\x09\x0b-\x1f\x7f-\x9f]", text)
     assert [json.loads(line) for line in text.splitlines()] == lines
-    console = Console(width=100, record=True, file=open(os.devnull, "w"))  # noqa: SIM115
+    console = Console(width=100, record=True, file=open(os.devnull, "w", encoding="utf-8"))  # noqa: SIM115
     console.print(render_screen(tool.state, lines, "", 40))
     assert r"a\x1b[31mb\x9bc" in console.export_text()
 

@@ -79,7 +79,7 @@ def pids(state: ClusterState) -> list[int]:
 def alive(pid: int) -> bool:
     """Return whether a process is running. A zombie doesn't count."""
     try:
-        return "Z" not in Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
+        return "Z" not in Path(f"/proc/{pid}/stat").read_text("utf-8").rpartition(")")[2].split()[0]
     except OSError:
         return False
 
@@ -109,7 +109,7 @@ def first_line(process: subprocess.Popen[str]) -> dict[str, list[object]]:
 
 def tcp_sockets(pid: int) -> set[str]:
     """Return the inodes of a process's TCP sockets."""
-    tables = [Path(f"/proc/{pid}/net/{kind}").read_text().splitlines()[1:] for kind in ("tcp", "tcp6")]
+    tables = [Path(f"/proc/{pid}/net/{kind}").read_text("utf-8").splitlines()[1:] for kind in ("tcp", "tcp6")]
     inodes = {line.split()[9] for table in tables for line in table}
     found = set()
     for path in Path(f"/proc/{pid}/fd").iterdir():

@@ -15,6 +15,7 @@ import yaml
 from kubedev.deviceplugin.checks import CHECKS
 from kubedev.tools.check_plugin.options import parse_options
 from tests.conftest import ROOT
+from tests.support.system import needs_checkout
 
 PAGE = (ROOT / "labs/docs/plugin-authors.md").read_text("utf-8")
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
@@ -54,11 +55,11 @@ def test_the_recipe_uploads_the_report_even_after_a_failure():
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.skipif(not (ROOT / ".git").exists(), reason="the recipe installs from a git repository")
+@needs_checkout
 def test_the_recipe_works_in_a_clean_environment_without_jupyter(tmp_path):
     plugin = tmp_path / "my-plugin"
     start = shlex.join([sys.executable, "-m", "tests.contract.fake_plugins"])
-    plugin.write_text(f'#!/bin/sh\ncd {shlex.quote(str(ROOT))} && exec {start} "$@"\n')
+    plugin.write_text(f'#!/bin/sh\ncd {shlex.quote(str(ROOT))} && exec {start} "$@"\n', "utf-8")
     plugin.chmod(0o755)
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
     environment["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"

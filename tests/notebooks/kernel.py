@@ -1,6 +1,6 @@
 """A kernel that runs a notebook's cells one at a time, so tests can see what they leave behind."""
 
-import os
+import asyncio
 import re
 import shutil
 import signal
@@ -13,9 +13,11 @@ from pathlib import Path
 from uuid import uuid4
 
 import nbformat
+from jupyter_core.utils import ensure_event_loop
 from nbclient import NotebookClient
 
 from kubedev.tools.jupyter.kernels import kernel_settings, private_folder
+from kubedev.wire.socket_dir import have_unix_sockets
 from tests.lab_server import MARK, leftover_processes, marked, private_environment
 
 CELL_SECONDS = 240
@@ -47,8 +49,8 @@ class Kernel:
         return "".join(output.text for output in cell.outputs if output.output_type == "stream").splitlines()
 
     def interrupt(self) -> None:
-        """Interrupt the running cell as Jupyter does, by signaling the kernel's process group."""
-        os.killpg(self.client.km.provisioner.process.pid, signal.SIGINT)
+        """Interrupt the running cell as Jupyter does. On Unix, that signals the kernel's process group."""
+        asyncio.run(self.client.km.signal_kernel(signal.SIGINT))
 
     def census(self) -> dict[str, Counter[str]]:
         """Count the current processes, threads and sockets by name, ignoring numbers in the names."""
@@ -76,11 +78,12 @@ def _count(names: Iterable[str]) -> Counter[str]:
 def kernel_of(notebook: Path, **variables: str) -> Iterator[Kernel]:
     """Start a kernel with extra environment variables, and check that it leaves nothing behind."""
     mark = uuid4().hex
-    temporary = Path(tempfile.mkdtemp(prefix="kt-", dir="/tmp"))
+    temporary = Path(tempfile.mkdtemp(prefix="kt-", dir="/tmp" if have_unix_sockets() else None))
     home = temporary / "home"
     home.mkdir()
     environment = {**private_environment(home), MARK: mark, "TMPDIR": str(temporary), **variables}
     document = nbformat.read(notebook, as_version=4)
+    ensure_event_loop(prefer_selector_loop=True)
     with private_folder() as private:
         client = NotebookClient(
             document, timeout=CELL_SECONDS, startup_timeout=CELL_SECONDS, config=kernel_settings(private)

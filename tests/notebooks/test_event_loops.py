@@ -51,7 +51,7 @@ def test_a_lab_runs_in_a_notebook(tmp_path: Path) -> None:
 
 def test_an_interrupt_leaves_the_lab_usable(tmp_path: Path) -> None:
     start = 'from kubedev.lab import Lab\nlab = Lab("interrupted")\nlab.plugin("nvidia.com/gpu", devices=2)'
-    sleep = "import pathlib, time; pathlib.Path('asleep').touch(); time.sleep(600)"
+    sleep = "import pathlib, time; pathlib.Path('asleep').touch()\nwhile True: time.sleep(0.1)"
 
     def interrupt_when_asleep() -> None:
         while not (tmp_path / "asleep").exists():

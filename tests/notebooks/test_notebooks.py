@@ -16,6 +16,7 @@ from tests.notebooks.labs import (
     solved_cells,
     wrong_outputs,
 )
+from tests.support.system import needs_unix_sockets
 
 pytestmark = pytest.mark.timeout(900)
 
@@ -73,7 +74,7 @@ def test_a_lab_runs_twice_and_next_to_a_solved_copy_and_leaves_nothing_behind(la
 def test_a_lab_runs_without_grpc_threads_or_processes(lab, notebook, tmp_path):
     """This imitates a browser's Python. `tests/browser/test_site.py` runs every lab in the real one."""
     blocked = "".join(f"sys.modules[{name!r}] = None\n" for name in NOT_IN_A_BROWSER)
-    (tmp_path / "sitecustomize.py").write_text(f"import sys\n{blocked}")
+    (tmp_path / "sitecustomize.py").write_text(f"import sys\n{blocked}", "utf-8")
     with kernel_of(notebook, PYTHONPATH=str(tmp_path)) as kernel:
         kernel.run_code(NO_THREADS_OR_PROCESSES)
         kernel.run(code_cells(kernel.cells))
@@ -94,6 +95,7 @@ def test_a_kubectl_error_is_noticed_unless_the_cell_expects_it(tmp_path):
         assert list(wrong_outputs(kernel.cells, outputs(kernel))) == ["untagged", "needless-tag"]
 
 
+@needs_unix_sockets
 def test_leak_check_detects_leftover_threads_sockets_and_processes(tmp_path):
     leaving = (
         "import socket, subprocess, sys, tempfile, threading\n"

@@ -74,7 +74,7 @@ def test_damaged_dump_gives_a_result_or_a_one_line_error(
         parent = parent[key]
     parent[path[-1]] = junk
     file = tmp_path_factory.getbasetemp() / "fuzzed.json"
-    file.write_text(json.dumps(dump)[:cut])
+    file.write_text(json.dumps(dump)[:cut], "utf-8")
     with pytest.MonkeyPatch.context() as patch:
         if plain:
             patch.setattr(documents, "fast_json", None)

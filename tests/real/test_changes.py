@@ -206,9 +206,9 @@ def test_label_taint_and_cordon_behave_like_the_real_kubectl(both):
 def test_real_pod_manifests_are_stored_with_the_same_spec(both, real_manifests):
     compared = 0
     for path in sorted(real_manifests.glob("*.y*ml")):
-        if "{{" in path.read_text():
+        if "{{" in path.read_text("utf-8"):
             continue
-        for values in yaml.safe_load_all(path.read_text()):
+        for values in yaml.safe_load_all(path.read_text("utf-8")):
             if not values or (values.get("apiVersion"), values.get("kind")) != ("v1", "Pod"):
                 continue
             values = {

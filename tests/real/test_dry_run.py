@@ -54,16 +54,16 @@ def cluster(tmp_path_factory):
             "create clusterrolebinding reader --clusterrole=reader --user=viewer",
         ):
             assert real.kubectl(command.split())[0]
-        config = json.loads((real.directory / "kubeconfig").read_text())
+        config = json.loads((real.directory / "kubeconfig").read_text("utf-8"))
         config["users"][0]["user"]["as"] = "viewer"
-        (real.directory / "viewer").write_text(json.dumps(config))
+        (real.directory / "viewer").write_text(json.dumps(config), "utf-8")
         real.wait_for(lambda: real.kubectl(["get", "nodes", "--as=viewer"])[0], "the role binding")
         yield real
 
 
 def dry_run(cluster, command, *objects, kubeconfig="kubeconfig"):
     path = cluster.directory / "new.json"
-    path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
+    path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}), "utf-8")
     result = kubedev(
         cluster, command, "--live", "--server-dry-run", "--json", "-f", path, kubeconfig=kubeconfig
     )

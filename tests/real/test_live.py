@@ -44,18 +44,18 @@ def cluster(real):
         succeeded, output = real.kubectl(command.split())
         assert succeeded, output
 
-    config = json.loads((real.directory / "kubeconfig").read_text())
+    config = json.loads((real.directory / "kubeconfig").read_text("utf-8"))
     for user in ("viewer", "tenant", "stranger"):
         config["users"].append({"name": user, "user": {"token": real.token, "as": user}})
         context = {"cluster": "test", "user": user, "namespace": "research"}
         config["contexts"].append({"name": user, "context": context})
-    (real.directory / "users").write_text(json.dumps(config))
+    (real.directory / "users").write_text(json.dumps(config), "utf-8")
     can_list = ["auth", "can-i", "list", "pods", "-n", "research", "--as=tenant"]
     real.wait_for(lambda: real.kubectl(can_list)[0], "the role binding")
     real.wait_for(
         lambda: real.kubectl(["get", "nodes,pods", "-A", "--as=viewer"])[0], "the cluster role bindings"
     )
-    (real.directory / "kubectl-why").write_text(PLUGIN)
+    (real.directory / "kubectl-why").write_text(PLUGIN, "utf-8")
     (real.directory / "kubectl-why").chmod(0o755)
     return real
 
@@ -88,7 +88,7 @@ def test_the_documented_dump_command_works(cluster):
     _, *words, _, _ = DUMP_COMMAND.split()
     words[1] += f",{DRA_RESOURCES}"
     path = cluster.directory / "dump.json"
-    path.write_text(run(cluster, cluster.binaries / "kubectl", *words).stdout)
+    path.write_text(run(cluster, cluster.binaries / "kubectl", *words).stdout, "utf-8")
     result = kubedev(cluster, "why", path, "research/trainer", "--strict")
     assert result.returncode == 1, result.stdout + result.stderr
 
@@ -96,7 +96,7 @@ def test_the_documented_dump_command_works(cluster):
 def test_place_counts_the_pods_of_other_namespaces(cluster):
     manifest = cluster.directory / "pods.json"
     pods = [pod(name, "research", "1") for name in ("first", "second")]
-    manifest.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": pods}))
+    manifest.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": pods}), "utf-8")
     kubeconfig = cluster.directory / "kubeconfig"
     result = kubedev(
         cluster, "place", "--live", "--kubeconfig", kubeconfig, "-f", manifest, "--json", "--strict"
@@ -125,8 +125,10 @@ def test_an_unreachable_server_gives_a_one_line_error(cluster):
     with socket.socket() as closed:  # bound but not listening, so connections are refused
         closed.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{closed.getsockname()[1]}"
-        config = (cluster.directory / "kubeconfig").read_text().replace(cluster.url, f"https://{address}")
-        (cluster.directory / "unreachable").write_text(config)
+        config = (
+            (cluster.directory / "kubeconfig").read_text("utf-8").replace(cluster.url, f"https://{address}")
+        )
+        (cluster.directory / "unreachable").write_text(config, "utf-8")
         result = kubedev(cluster, "why", "--live", "trainer", kubeconfig="unreachable")
     (line,) = result.stderr.splitlines()
     assert result.returncode == 2

@@ -15,7 +15,7 @@ from kubedev.api._schema import SCHEMA
 from kubedev.kubectl import KubectlError
 from tests.support.control_plane import collection_path, running_control_plane
 
-MANIFESTS = list(yaml.safe_load_all(Path(__file__).with_name("valid_manifests.yaml").read_text()))
+MANIFESTS = list(yaml.safe_load_all(Path(__file__).with_name("valid_manifests.yaml").read_text("utf-8")))
 SEEDS = range(int(os.environ.get("KUBEDEV_SEEDS", "2")))
 KINDS = "Pod Deployment ReplicaSet ReplicationController StatefulSet DaemonSet Job CronJob Service"
 KINDS += " PodDisruptionBudget PriorityClass ResourceQuota Namespace"

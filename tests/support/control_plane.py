@@ -110,7 +110,7 @@ class ControlPlane:
             "clientConnection": {"kubeconfig": "kubeconfig", "qps": 5000, "burst": 5000},
             "podMaxBackoffSeconds": 1,
         }
-        (self.directory / "scheduler.json").write_text(json.dumps(config | settings))
+        (self.directory / "scheduler.json").write_text(json.dumps(config | settings), "utf-8")
         self._spawn("kube-scheduler", "--config=scheduler.json", "--secure-port=0", *flags)
 
     def start_controller_manager(self, *controllers, flags=()):
@@ -150,7 +150,7 @@ class ControlPlane:
         while not (value := condition()):
             exited = [name for name, process in self.processes.items() if process.poll() is not None]
             if exited or time.monotonic() > deadline:
-                logs = "\n".join(self.log_path(name).read_text()[-2000:] for name in self.processes)
+                logs = "\n".join(self.log_path(name).read_text("utf-8")[-2000:] for name in self.processes)
                 problem = f"{exited[0]} exited" if exited else "timed out"
                 raise RuntimeError(f"{problem} while waiting for {what}:\n{logs}")
             time.sleep(pause)
@@ -199,7 +199,7 @@ class ControlPlane:
         )
         command = ["openssl", *certificate.split(), "-keyout", "key", "-out", "crt"]
         subprocess.run(command, cwd=self.directory, check=True, capture_output=True)
-        (self.directory / "tokens").write_text(f"{self.token},admin,admin,system:masters\n")
+        (self.directory / "tokens").write_text(f"{self.token},admin,admin,system:masters\n", "utf-8")
         kubeconfig = {
             "apiVersion": "v1",
             "kind": "Config",
@@ -208,11 +208,11 @@ class ControlPlane:
             "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
             "current-context": "test",
         }
-        (self.directory / "kubeconfig").write_text(json.dumps(kubeconfig))
+        (self.directory / "kubeconfig").write_text(json.dumps(kubeconfig), "utf-8")
 
     def _spawn(self, name, *arguments):
         self.stop_program(name)
-        with self.log_path(name).open("w") as log:
+        with self.log_path(name).open("w", encoding="utf-8") as log:
             command = [self.binaries / name, *arguments]
             self.processes[name] = subprocess.Popen(
                 command, cwd=self.directory, env=self.environment, stdout=log, stderr=log

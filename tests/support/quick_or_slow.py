@@ -22,6 +22,14 @@ def pytest_addoption(parser):
     parser.addoption("--slow", action="store_true", help="run the tests that plain pytest leaves out")
 
 
+def pytest_ignore_collect(collection_path, config):
+    """Don't even import the slow folders in a quick run, because some of their modules need Unix."""
+    is_quick_run = config.args_source is pytest.Config.ArgsSource.TESTPATHS and not config.getoption("slow")
+    if is_quick_run and any(collection_path == config.rootpath / folder for folder in SLOW_FOLDERS):
+        return True
+    return None  # False would overrule --ignore.
+
+
 @pytest.hookimpl(tryfirst=True)  # so that `-m slow` sees the marker
 def pytest_collection_modifyitems(config, items):
     for item in items:

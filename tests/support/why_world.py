@@ -44,7 +44,7 @@ def expand_gpu_key(resources: Values) -> Values:
 def dump(folder: Path, *objects: Values, name: str = "dump.json") -> str:
     """Write the objects to a file as a kubectl JSON list, and return its path."""
     path = folder / name
-    path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}, indent=4))
+    path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}, indent=4), "utf-8")
     return str(path)
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.conftest import run_order, scope_of
+from tests.support.system import needs_unix_signals
 
 ROOT = Path(__file__).parents[2]
 PYTEST = (sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider")
@@ -20,9 +21,10 @@ def test_probe():
 """
 
 
+@needs_unix_signals
 def test_sigint_handler_is_restored_when_the_shell_ignores_it(tmp_path: Path) -> None:
     probe = tmp_path / "test_probe.py"
-    probe.write_text(PROBE)
+    probe.write_text(PROBE, "utf-8")
     ran = subprocess.run(
         [*PYTEST, "-p", "tests.conftest", str(probe)],
         preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_IGN),
@@ -35,7 +37,7 @@ def test_sigint_handler_is_restored_when_the_shell_ignores_it(tmp_path: Path) ->
 
 def test_missing_vectors_are_skipped_with_a_reason(tmp_path: Path) -> None:
     (tmp_path / "absent.py").write_text(
-        "from tests.vectors import runner\nrunner.is_built = lambda family: False\n"
+        "from tests.vectors import runner\nrunner.is_built = lambda family: False\n", "utf-8"
     )
     path = f"{tmp_path}{os.pathsep}{ROOT}"
     ran = subprocess.run(
@@ -64,7 +66,9 @@ def test_workers_run_the_slowest_folders_first(tmp_path: Path) -> None:
     for folder in folders:
         (tmp_path / "tests" / folder).mkdir(parents=True)
         for name in "ab":
-            (tmp_path / "tests" / folder / f"test_{folder}_{name}.py").write_text("def test_it(): pass\n")
+            (tmp_path / "tests" / folder / f"test_{folder}_{name}.py").write_text(
+                "def test_it(): pass\n", "utf-8"
+            )
     ran = subprocess.run(
         [
             *PYTEST,
@@ -109,7 +113,7 @@ def test_the_quick_and_the_slow_run_share_out_all_tests(tmp_path, arguments, exp
     }
     for name, text in files.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-        (tmp_path / name).write_text(text)
+        (tmp_path / name).write_text(text, "utf-8")
     ran = subprocess.run(
         [*PYTEST, "-p", "quick_or_slow", "--collect-only", *arguments],
         env={

@@ -157,7 +157,9 @@ def test_there_are_no_import_cycles() -> None:
 
 def test_type_only_and_function_level_imports_are_detected(tmp_path: Path) -> None:
     path = tmp_path / "module.py"
-    path.write_text("if TYPE_CHECKING:\n    import kubedev.lab\ndef late():\n    from kubedev import wire\n")
+    path.write_text(
+        "if TYPE_CHECKING:\n    import kubedev.lab\ndef late():\n    from kubedev import wire\n", "utf-8"
+    )
     assert sorted(imports(path, types=True)) == ["kubedev.lab", "kubedev.wire"]
     assert list(imports(path)) == ["kubedev.wire"]
 

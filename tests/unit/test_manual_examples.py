@@ -61,8 +61,8 @@ WITH_EXAMPLES = [page for page in PAGES if python_examples(page) and page.name !
 @pytest.mark.slow
 def test_python_examples_run_and_print_what_their_comments_say(page, tmp_path, monkeypatch):
     monkeypatch.setenv("IPYTHONDIR", str(tmp_path / "ipython"))
-    (tmp_path / "dump.json").write_text(json.dumps(DUMP))
-    (tmp_path / "job.yaml").write_text(JOB)
+    (tmp_path / "dump.json").write_text(json.dumps(DUMP), "utf-8")
+    (tmp_path / "job.yaml").write_text(JOB, "utf-8")
     cells = python_examples(page)
     ran = subprocess.run(
         [sys.executable, "-c", RUN_CELLS],

@@ -66,7 +66,7 @@ def test_examples_and_exports_type_check_but_misspelled_names_do_not(tmp_path):
         **{f"in_{package.replace('.', '_')}": f"from {package} import Clustr" for package in LAZY_PACKAGES},
     }
     for name, source in (correct | misspelled).items():
-        (tmp_path / f"{name}.py").write_text(source)
+        (tmp_path / f"{name}.py").write_text(source, "utf-8")
     options = ["--allow-untyped-defs", "--follow-imports=silent", f"--cache-dir={os.devnull}"]
     run = subprocess.run(
         [sys.executable, "-m", "mypy", *options, tmp_path], cwd=ROOT, capture_output=True, text=True

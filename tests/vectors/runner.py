@@ -68,7 +68,7 @@ def run(path: Path, family: str) -> Result:
     """Run one file. A case that raises fails, and the exception is reported as its difference."""
     compare = comparer(family)
     passed, differences = 0, []
-    cases = json.loads(path.read_text())["cases"]
+    cases = json.loads(path.read_text("utf-8"))["cases"]
     for case in cases:
         try:
             found = compare(case)

@@ -122,10 +122,10 @@ def test_generated_daemon_set_is_accepted_by_the_api_server(tmp_path: Any) -> No
     text = own.daemon_set(_Shipped)
     config_map, daemon_set = yaml.safe_load_all(text)
     file = tmp_path / "plugin.py"
-    file.write_text(config_map["data"]["plugin.py"])
+    file.write_text(config_map["data"]["plugin.py"], "utf-8")
     names: dict[str, Any] = {}
-    exec(file.read_text(), names)
-    assert file.read_text().startswith(f"from typing import Any\nGPU = {GPU!r}\n\n")
+    exec(file.read_text("utf-8"), names)
+    assert file.read_text("utf-8").startswith(f"from typing import Any\nGPU = {GPU!r}\n\n")
     assert own.broken(names["_Shipped"]) == []
     mounts = daemon_set["spec"]["template"]["spec"]["containers"][0]["volumeMounts"]
     assert {"name": "sockets", "mountPath": "/var/lib/kubelet/device-plugins"} in mounts

@@ -65,8 +65,8 @@ class RealNode:
         self.sockets.mkdir(parents=True, exist_ok=True)
         Path("/var/lib/kubelet").mkdir(exist_ok=True)
         self.runtime = self.runtime or NodeRuntime(self.folder / "cri.sock")
-        (self.folder / "config.json").write_text(json.dumps(self.configuration))
-        (self.folder / "boot_id").write_text(f"{self.boot_id}\n")
+        (self.folder / "config.json").write_text(json.dumps(self.configuration), "utf-8")
+        (self.folder / "boot_id").write_text(f"{self.boot_id}\n", "utf-8")
         # The device plugin folder ignores --root-dir, so each kubelet gets its own mount namespace.
         script = (
             f"mount --bind {self.folder}/kubelet /var/lib/kubelet; "
@@ -169,7 +169,8 @@ class RealCluster:
         """Return the end of each log, because the files disappear with the sandbox."""
         files = [*self.control_plane.directory.glob("kube-*.log"), *Path("/var/log").glob("gpu-node-*")]
         return "\n".join(
-            f"--- {file.name}\n{file.read_text(errors='replace')[-2500:]}" for file in sorted(files)
+            f"--- {file.name}\n{file.read_text(errors='replace', encoding='utf-8')[-2500:]}"
+            for file in sorted(files)
         )
 
     def _delete_everything(self):

@@ -18,11 +18,11 @@ class NotIsolatedError(RuntimeError):
 
 def observe():
     """Describe this process's surroundings as JSON values, without changing anything."""
-    mounts = [line.split() for line in Path("/proc/self/mounts").read_text().splitlines()]
+    mounts = [line.split() for line in Path("/proc/self/mounts").read_text("utf-8").splitlines()]
     file_systems = {mount[1]: mount[2] for mount in mounts}  # the last mount on a path hides earlier ones
     return {
-        "uid_map": Path("/proc/self/uid_map").read_text(),
-        "gid_map": Path("/proc/self/gid_map").read_text(),
+        "uid_map": Path("/proc/self/uid_map").read_text("utf-8"),
+        "gid_map": Path("/proc/self/gid_map").read_text("utf-8"),
         "namespaces": {name: os.readlink(f"/proc/self/ns/{name}") for name in NAMESPACES},
         "pid_in_proc": os.readlink("/proc/self"),
         "writable_settings": [name for name in KERNEL_SETTINGS if os.access(f"/proc/sys/{name}", os.W_OK)],

@@ -56,7 +56,7 @@ class RealKubelet:
         isolation.require_isolation(self.host)
         self.runtime = self.runtime or FakeRuntime("/run/cri.sock")
         self.manifests.mkdir(exist_ok=True)
-        Path("/run/kubelet.json").write_text(json.dumps(CONFIGURATION))
+        Path("/run/kubelet.json").write_text(json.dumps(CONFIGURATION), "utf-8")
         command = [self.binary, "--config=/run/kubelet.json", "--hostname-override=node", "-v=2"]
         self.process = Process(command, "/var/log/real-kubelet")
 
@@ -79,7 +79,7 @@ class RealKubelet:
             "spec": {"hostNetwork": True, "containers": [container]},
         }
         draft = Path("/run/pod.json")  # the kubelet must never see half of a file
-        draft.write_text(json.dumps(pod))
+        draft.write_text(json.dumps(pod), "utf-8")
         draft.rename(self.manifests / f"{name}.json")
 
     def delete_pod(self, name):

@@ -15,7 +15,10 @@ class Process:
 
     def __init__(self, command, log):
         self.stdout, self.stderr = Path(f"{log}.out"), Path(f"{log}.err")
-        with self.stdout.open("w") as stdout, self.stderr.open("w") as stderr:
+        with (
+            self.stdout.open("w", encoding="utf-8") as stdout,
+            self.stderr.open("w", encoding="utf-8") as stderr,
+        ):
             self.popen = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=stdout, stderr=stderr)
 
     def send(self, line):
@@ -24,7 +27,7 @@ class Process:
 
     def events(self, kind):
         """Return the JSON lines of one kind that the program has finished printing."""
-        lines = map(json.loads, self.stdout.read_text().split("\n")[:-1])
+        lines = map(json.loads, self.stdout.read_text("utf-8").split("\n")[:-1])
         return [line for line in lines if line["event"] == kind]
 
     def kill(self):

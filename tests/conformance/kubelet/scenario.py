@@ -126,7 +126,7 @@ class Scenario:
 
     def checkpoint(self):
         file = self.kubelet.directory / "kubelet_internal_checkpoint"
-        return file.read_text() if file.exists() else None
+        return file.read_text("utf-8") if file.exists() else None
 
     def allocatable(self):
         resources = [device["resource_name"] for device in self.ask(AllocatableResourcesRequest())["devices"]]
@@ -172,7 +172,10 @@ def main(host, binary, version, lab_plugin):
     except Exception:
         # The logs disappear with the sandbox.
         for log in sorted([*Path("/var/log").glob("*-kubelet.*"), *Path("/var/log").glob("*-plugin.*")]):
-            print(f"--- {log.name}\n{log.read_text(errors='replace')[-4000:]}", file=sys.stderr)
+            print(
+                f"--- {log.name}\n{log.read_text(errors='replace', encoding='utf-8')[-4000:]}",
+                file=sys.stderr,
+            )
         raise
 
 

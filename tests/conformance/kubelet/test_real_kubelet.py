@@ -35,9 +35,9 @@ def package_lab_plugin(folder):
         *(cells[name] for name in names),
     ]
     file = folder / "notebook.py"
-    file.write_text("\n\n".join([*sources, cells["package"].partition("if lab.ready")[0]]))
+    file.write_text("\n\n".join([*sources, cells["package"].partition("if lab.ready")[0]]), "utf-8")
     namespace = {"__name__": "notebook"}
-    exec(compile(file.read_text(), str(file), "exec"), namespace)
+    exec(compile(file.read_text("utf-8"), str(file), "exec"), namespace)
     return lab.package(namespace["main"], AcmePlugin.resource, folder).folder / "plugin.py"
 
 

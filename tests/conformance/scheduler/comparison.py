@@ -33,7 +33,9 @@ def compare_cluster(real, cluster, directory):
         attempt = real.schedule(pod)
         results.attempts.append(attempt)
         path = directory / f"{name_of(pod)}.json"
-        path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": [*objects, attempt.pod]}))
+        path.write_text(
+            json.dumps({"apiVersion": "v1", "kind": "List", "items": [*objects, attempt.pod]}), "utf-8"
+        )
         report, (view, parsed_pod) = run_why(path, full_name(attempt.pod))
         assert report["kubernetes"].startswith(f"v{real.version}.")
         (answer,) = report["pods"]

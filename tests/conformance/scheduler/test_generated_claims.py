@@ -53,7 +53,7 @@ def test_pods_with_generated_claims_get_the_real_answer(tmp_path):
         _, verb, kinds, *options = shlex.split(DUMP_COMMAND.partition(">")[0])
         succeeded, dump = real.kubectl([verb, f"{kinds},{DRA_RESOURCES}", *options])
         assert succeeded, dump
-        (tmp_path / "dump.json").write_text(dump)
+        (tmp_path / "dump.json").write_text(dump, "utf-8")
         real.start_scheduler()
         real.wait_for(lambda: len(pods_with("conditions")) == 3, "the scheduler to try every pod")
         pods = pods_with("conditions")

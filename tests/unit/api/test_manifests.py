@@ -224,7 +224,7 @@ def test_real_manifests_are_loaded_or_skipped() -> None:
     paths = [path for path in sorted(Path(str(REAL)).iterdir()) if path.suffix in (".yaml", ".yml")]
     assert paths
     for path in paths:
-        text = path.read_text()
+        text = path.read_text("utf-8")
         if "apiVersion" in text:
             manifests = load(text, path.name)
             assert manifests.objects or manifests.skipped

@@ -207,7 +207,7 @@ def test_the_kubelet_command_takes_a_version(tmp_path):
     parser = argparse.ArgumentParser()
     add_flags(parser)
     config = tmp_path / "kubelet.yaml"
-    config.write_text("apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n")
+    config.write_text("apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n", "utf-8")
     options = parser.parse_args(["--kubernetes-version", "v1.34.1", "--config", str(config)])
     assert "KubeletPodResourcesGet" in configuration_from_flags(options).config.all_switches
     with pytest.raises(KubeletConfigurationError, match="--kubernetes-version"):

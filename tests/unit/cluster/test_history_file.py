@@ -134,7 +134,7 @@ def test_a_file_that_has_lost_an_input_is_rejected(exported, lost):
 @pytest.mark.parametrize("name", ["bystander:Thing", "kubedev.bystander:Thing", "kubedev.lab.session:Lab"])
 @pytest.mark.parametrize(("version", "key"), [(1, "class"), (VERSION, "type")])
 def test_a_file_cannot_name_a_module_to_import(name, version, key, tmp_path, monkeypatch):
-    (tmp_path / "bystander.py").write_text("class Thing: pass")
+    (tmp_path / "bystander.py").write_text("class Thing: pass", "utf-8")
     monkeypatch.syspath_prepend(tmp_path)
     file = {"format": f"kubedev history {version}", "events": [{key: name, "fields": {}}]}
     assert "unknown type" in error_of(json.dumps(file))

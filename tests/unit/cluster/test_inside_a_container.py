@@ -114,7 +114,7 @@ def test_the_plugins_pod_sees_the_kubelets_folder(cluster):
 @pytest.mark.parametrize("script", ["cat /sys/fs/cgroup/cpu.max", "ls /dev/nvidia*"])
 def test_a_containers_command_reads_files_except_in_an_older_run(cluster, tmp_path, script, revision, code):
     (tmp_path / "run.json").write_text(
-        json.dumps(json.loads(cluster.history.to_json()) | {"revision": revision})
+        json.dumps(json.loads(cluster.history.to_json()) | {"revision": revision}), "utf-8"
     )
     cluster.load(tmp_path / "run.json")
     apply(cluster, pod("job", command=["sh", "-c", script]), pod("train"))

@@ -368,7 +368,7 @@ def test_a_run_with_scripts_replays_to_the_same_state(cluster):
 def test_a_run_of_an_earlier_release_keeps_its_outcomes(cluster, tmp_path):
     file = json.loads(cluster.history.to_json())
     del file["revision"]
-    (tmp_path / "run.json").write_text(json.dumps(file))
+    (tmp_path / "run.json").write_text(json.dumps(file), "utf-8")
     cluster.load(tmp_path / "run.json")
     apply(
         cluster,

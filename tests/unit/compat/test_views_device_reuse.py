@@ -68,7 +68,7 @@ def test_reusable_devices_can_be_hidden() -> None:
 
 def test_table_titles_and_column_names_use_different_text_keys() -> None:
     """Titles and column names share one catalog, so a shared key would put a title on a column."""
-    code = "\n".join(path.read_text() for path in Path("kubedev").rglob("*.py"))
+    code = "\n".join(path.read_text("utf-8") for path in Path("kubedev").rglob("*.py"))
     tables = re.findall(r'\bmake_table\(\s*"([\w.-]+)",\s*"([\w .-]+)"', code)
     assert len(tables) > 25
     assert {name for name, _ in tables} & {word for _, columns in tables for word in columns.split()} == set()

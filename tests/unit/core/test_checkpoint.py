@@ -150,9 +150,9 @@ REAL_FILES = sorted(Path(REAL).glob("kubelet_internal_checkpoint*")) if REAL els
 @pytest.mark.skipif(not REAL_FILES, reason="KUBEDEV_REAL_MANIFESTS names no folder with checkpoints")
 @pytest.mark.parametrize("path", REAL_FILES, ids=lambda path: path.stem)
 def test_real_checkpoints_load_or_fail_for_the_expected_reason(path: Path) -> None:
-    rows = (line.split("\t") for line in (path.parent / "MANIFEST.tsv").read_text().splitlines())
+    rows = (line.split("\t") for line in (path.parent / "MANIFEST.tsv").read_text("utf-8").splitlines())
     description = {row[0]: row[2] for row in rows}[path.name]
-    text = path.read_text()
+    text = path.read_text("utf-8")
     pods, registered, error = read_checkpoint(text)
     if "half-written" in description:
         assert error is not None

@@ -369,19 +369,20 @@ def test_exception_in_list_and_watch_advertises_no_devices(lab: Lab) -> None:
 def test_file_must_contain_one_plugin_class_or_name_one(tmp_path: Any) -> None:
     file = tmp_path / "mine.py"
     file.write_text(
-        f"class A:\n    resource = {GPU!r}\nclass B(A):\n    def list_and_watch(self): return ['b0']\n"
+        f"class A:\n    resource = {GPU!r}\nclass B(A):\n    def list_and_watch(self): return ['b0']\n",
+        "utf-8",
     )
     assert _from_file(str(file)).devices == (Device("b0"),)
-    file.write_text(f"class A:\n    resource = {GPU!r}\nclass B:\n    resource = 'a.com/b'\n")
+    file.write_text(f"class A:\n    resource = {GPU!r}\nclass B:\n    resource = 'a.com/b'\n", "utf-8")
     with pytest.raises(ValueError, match=r"A, B.*mine\.py:NAME"):
         _from_file(str(file))
     assert _from_file(f"{file}:B").resource == "a.com/b"
     with pytest.raises(ValueError, match=r"mine\.py.*'C'"):
         _from_file(f"{file}:C")
-    file.write_text("class A: ...")
+    file.write_text("class A: ...", "utf-8")
     with pytest.raises(ValueError, match=r"mine\.py.*`resource`"):
         _from_file(str(file))
-    file.write_text("1 / 0")
+    file.write_text("1 / 0", "utf-8")
     with pytest.raises(ValueError, match="ZeroDivisionError"):
         _from_file(str(file))
 
@@ -407,9 +408,10 @@ def test_exported_source_behaves_like_the_class_in_its_cell(method: str, tmp_pat
     cell, file = tmp_path / "cell.py", tmp_path / "file.py"
     cell.write_text(
         "from dataclasses import dataclass, field\nNAME = 'g0'\n@dataclass\nclass Mine:\n"
-        f"    ids: list = field(default_factory=lambda: ['g0'])\n    def first(self):\n        {method}\n"
+        f"    ids: list = field(default_factory=lambda: ['g0'])\n    def first(self):\n        {method}\n",
+        "utf-8",
     )
-    file.write_text(own.source(runpy.run_path(str(cell))["Mine"]))
+    file.write_text(own.source(runpy.run_path(str(cell))["Mine"]), "utf-8")
     assert runpy.run_path(str(file))["Mine"]().first() == "g0"
 
 

@@ -91,7 +91,7 @@ def test_taint_causes_a_retry_and_hides_the_shortages(cluster):
 def test_why_reads_kubectl_output_and_suggests_no_useless_toleration(cluster, tmp_path):
     cluster.kubectl("taint node gpu-node-2 team=research:NoSchedule")
     dump = tmp_path / "dump.json"
-    dump.write_text(cluster.kubectl("get nodes,pods -A -o json"))
+    dump.write_text(cluster.kubectl("get nodes,pods -A -o json"), "utf-8")
     report = repr(cluster_from(dump).why("trainer"))
     assert ", ".join(reasons(cluster)) in report
     assert "-> gpu-node-1" in report

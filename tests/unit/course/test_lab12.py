@@ -144,7 +144,7 @@ def test_the_diagrams_say_what_is_missing():
 
 
 def test_the_manuals_examples_work():
-    blocks = re.findall(r"```(\w+)\n(.*?)```", MANUAL.read_text(), re.DOTALL)
+    blocks = re.findall(r"```(\w+)\n(.*?)```", MANUAL.read_text("utf-8"), re.DOTALL)
     assert {language for language, _ in blocks} == {"python", "yaml"}
     for language, source in blocks:
         if language == "yaml":

@@ -19,6 +19,7 @@ from kubedev.course.lab14.stream import device_updates
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab.teaching.source import solution_source
 from tests.conftest import ROOT
+from tests.support.system import needs_unix_sockets
 
 RESOURCE = "my-company.example/Tensor_Unit"
 CELLS = {
@@ -33,9 +34,9 @@ def _own_folder(tmp_path, monkeypatch):
 
 def load(tmp_path, *sources):
     file = tmp_path / "notebook.py"
-    file.write_text("\n\n".join(sources))
+    file.write_text("\n\n".join(sources), "utf-8")
     namespace = {"__name__": "notebook"}
-    exec(compile(file.read_text(), str(file), "exec"), namespace)
+    exec(compile(file.read_text("utf-8"), str(file), "exec"), namespace)
     return namespace
 
 
@@ -115,7 +116,8 @@ def test_a_stream_that_ignores_the_disconnect_fails_only_that_check():
     assert [met for _, met in lab.check(device_updates).goals] == [True, True, True, False]
 
 
-def test_later_cells_wait_for_the_exercises(capsys):
+def test_later_cells_wait_for_the_exercises(capsys, monkeypatch):
+    monkeypatch.setattr(lab, "have_grpc", lambda: True)
     assert not lab.ready(changed(resource=""))
     assert "AcmePlugin" in capsys.readouterr().out
     assert not lab.ready(AcmePlugin, lambda plugin, wait: None)
@@ -197,6 +199,7 @@ def test_serving_a_broken_object_starts_nothing(members, message):
         assert not cluster.state.plugins
 
 
+@needs_unix_sockets
 def test_the_notebooks_loop_registers_again_after_a_kubelet_restart(solved, capsys):
     plugin, stop = solved["AcmePlugin"](solved["find_cards"]()), threading.Event()
     with Cluster(plugins="thread") as live:
@@ -216,7 +219,8 @@ def test_the_notebooks_loop_registers_again_after_a_kubelet_restart(solved, caps
 def test_the_packaged_plugin_passes_check_plugin_without_kubedev(solved, tmp_path):
     package = lab.package(solved["main"], RESOURCE, tmp_path / "it's my $plugin")
     (tmp_path / "sitecustomize.py").write_text(
-        "import sys\nif sys.orig_argv[1].endswith('/plugin.py'):\n    sys.modules['kubedev'] = None\n"
+        "import sys\nif sys.orig_argv[1].endswith('/plugin.py'):\n    sys.modules['kubedev'] = None\n",
+        "utf-8",
     )
     command = package.check_command.replace(" --resource ", " --json --resource ")
     environment = {**os.environ, "PATH": os.defpath, "PYTHONPATH": str(tmp_path)}
@@ -232,7 +236,7 @@ def test_the_packaged_plugin_passes_check_plugin_without_kubedev(solved, tmp_pat
 
 def test_packaging_the_final_program_keeps_the_one_that_registers_once(solved):
     packages = [lab.package(solved[name], RESOURCE) for name in ("register_once", "main")]
-    programs = [(package.folder / "plugin.py").read_text() for package in packages]
+    programs = [(package.folder / "plugin.py").read_text("utf-8") for package in packages]
     assert ["def stay_registered" in program for program in programs] == [False, True]
 
 
@@ -251,10 +255,10 @@ def test_packaging_keeps_a_file_that_the_reader_edited(solved, tmp_path):
     lab.package(solved["main"], RESOURCE, folder)
     lab.package(solved["main"], RESOURCE, folder)
     (folder / "plugin.py").unlink()
-    (folder / "daemonset.yaml").write_text("edited")
+    (folder / "daemonset.yaml").write_text("edited", "utf-8")
     with pytest.raises(ValueError, match="already exists"):
         lab.package(solved["main"], RESOURCE, folder)
-    assert (folder / "daemonset.yaml").read_text() == "edited"
+    assert (folder / "daemonset.yaml").read_text("utf-8") == "edited"
     assert not (folder / "plugin.py").exists()
 
 

@@ -104,7 +104,7 @@ def test_someone_who_finished_the_lab_without_the_crash_question_keeps_the_credi
         "pick_replicas-check",
         "repartitioned-node-check",
     ]
-    FILE.write_text(json.dumps({"progress": {f"16:{key}": True for key in done}}))
+    FILE.write_text(json.dumps({"progress": {f"16:{key}": True for key in done}}), "utf-8")
     assert "finished 1 of" in repr(lab16.progress())
 
 

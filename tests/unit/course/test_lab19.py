@@ -222,7 +222,7 @@ def test_a_pass_is_saved_with_its_seed_and_the_debrief_shows_the_cluster_before_
     assert result.solution == f"%kubectl {command}"
     assert command in result.after_pass.svg()
     assert "ECC error" in result.after_pass.svg()
-    assert '"seeds": [7]' in json.dumps(json.loads((tmp_path / ".kubedev-answers.json").read_text()))
+    assert '"seeds": [7]' in json.dumps(json.loads((tmp_path / ".kubedev-answers.json").read_text("utf-8")))
 
 
 @pytest.mark.slow

@@ -107,7 +107,7 @@ def test_the_first_diagnosis_counts_apart_from_the_repair():
         assert repair(cluster).passed
     with lab.incident(3) as cluster:
         lab.diagnose(cluster).answer(*ANSWERS[3])
-    assert json.loads(FILE.read_text())["progress"] == {
+    assert json.loads(FILE.read_text("utf-8"))["progress"] == {
         "19:diagnose:incident-2": False,
         "19:incident-2-check": True,
         "19:diagnose:incident-3": True,
@@ -129,7 +129,8 @@ def test_a_diagnosis_that_comes_after_the_debrief_earns_nothing(asked, saved):
 def test_older_results_keep_the_lab_finished_and_were_not_asked():
     progress = {f"19:incident-{number}-check": True for number in range(1, 6)}
     FILE.write_text(
-        json.dumps({"progress": progress | {"19:ask:who-complains": True, "19:ask:free-gpus": False}})
+        json.dumps({"progress": progress | {"19:ask:who-complains": True, "19:ask:free-gpus": False}}),
+        "utf-8",
     )
     card = repr(lab.progress())
     assert "finished lab 19" in card
@@ -198,7 +199,7 @@ def test_a_surprise_ticket_never_shows_its_number_and_can_be_started_over(capsys
         ticket = capsys.readouterr().out
         shown = [ticket, incident.ticket().svg(), lab.check(cluster)._repr_html_()]
         shown += [lab.diagnose(cluster).answer(*ANSWERS[incident.number]), repair(cluster)._repr_html_()]
-    assert not re.search(r"incident.\d", "".join([*shown, FILE.read_text()]), re.I)
+    assert not re.search(r"incident.\d", "".join([*shown, FILE.read_text("utf-8")]), re.I)
     assert load_result("19:diagnose:surprise") is load_result("19:surprise-check") is True
     with lab.surprise(seed=int(re.search(r"seed=(\d+)", ticket)[1])) as again:
         assert again.kubectl("get pods -A -o wide") == pods

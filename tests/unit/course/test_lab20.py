@@ -22,6 +22,7 @@ from kubedev.lab.teaching.lesson import STUDENT_MARKER
 from kubedev.lab.teaching.source import solution_source, without_annotations
 from tests.conftest import ROOT
 from tests.notebooks.labs import code_cells, read
+from tests.support.system import needs_unix_sockets
 from tests.unit.course.answers import ANSWERS
 from tests.unit.course.test_lab14 import RESOURCE, solved  # noqa: F401 (a fixture)
 
@@ -82,7 +83,9 @@ def definitions(source):
 
 
 def test_the_committed_program_is_what_the_notebook_saves():
-    assert definitions(run_notebook()["program"].read_text()) == definitions(FINISHED.read_text())
+    assert definitions(run_notebook()["program"].read_text("utf-8")) == definitions(
+        FINISHED.read_text("utf-8")
+    )
 
 
 HIGHEST_FIRST = """
@@ -96,7 +99,7 @@ def devices_to_allocate(needed, healthy, in_use, aligned, preferred):
 def test_a_saved_function_is_used_and_may_break_ties_its_own_way():
     pass_exercise("04", "devices_to_allocate", HIGHEST_FIRST)
     program = run_notebook()
-    assert "reverse=True" in program["program"].read_text()
+    assert "reverse=True" in program["program"].read_text("utf-8")
     assert agrees(program, 20)
 
 
@@ -129,7 +132,7 @@ def test_a_helper_does_not_clash_with_another_labs_helper_or_with_the_program(na
         f"def {name}(a, b): return a + b\ndef gpu_score(a, b, c): return a and {name}(a, b) * 100 // c",
     )
     notebook = run_notebook()
-    for program in (notebook, run(notebook["program"].read_text(), {"__name__": "saved"})):
+    for program in (notebook, run(notebook["program"].read_text("utf-8"), {"__name__": "saved"})):
         assert program["node_status"]({"d0": "Healthy", "d1": "Unhealthy"}) == (2, 1)
         assert program["gpu_score"](2, 4, 8) == 75
 
@@ -159,8 +162,8 @@ def test_a_program_made_of_the_readers_functions_agrees_and_can_be_saved():
     result = compare(program)
     assert "differs" not in result.title
     assert [name for name in (*WIRING, *FUNCTIONS) if f"`{name}`" not in result.caption] == ["check_register"]
-    assert "def admit(kubelet, pod)" in program["program"].read_text()
-    assert agrees(run(program["program"].read_text(), {"__name__": "saved"}), 4)
+    assert "def admit(kubelet, pod)" in program["program"].read_text("utf-8")
+    assert agrees(run(program["program"].read_text("utf-8"), {"__name__": "saved"}), 4)
 
 
 def test_a_program_without_the_readers_work_is_not_called_theirs():
@@ -218,7 +221,7 @@ def test_a_failed_comparison_shrinks_to_the_fewest_steps_and_names_the_fault(met
 
 def test_whoever_finished_the_lab_with_pick_devices_has_still_finished_it(tmp_path):
     def left(*keys):
-        progress_file.FILE.write_text(json.dumps({"progress": {f"20:{key}": True for key in keys}}))
+        progress_file.FILE.write_text(json.dumps({"progress": {f"20:{key}": True for key in keys}}), "utf-8")
         return {
             task.name for task in read_course(tmp_path)[20].unfinished(progress_file.load_answer("progress"))
         }
@@ -231,15 +234,17 @@ def test_a_student_copy_runs_without_showing_any_solution():
     STUDENT_MARKER.touch()
     program = run_notebook()
     assert agrees(program, 1)
-    assert "insufficient" not in inspect.getsource(program["fits"]) + program["program"].read_text()
-    assert "AffinityError" not in inspect.getsource(program["Kubelet"].admit) + program["program"].read_text()
+    assert "insufficient" not in inspect.getsource(program["fits"]) + program["program"].read_text("utf-8")
+    assert "AffinityError" not in inspect.getsource(program["Kubelet"].admit) + program["program"].read_text(
+        "utf-8"
+    )
 
 
 def test_a_hidden_solution_uses_the_readers_functions_and_does_not_count_as_theirs():
     STUDENT_MARKER.touch()
     pass_exercise("04", "devices_to_allocate", HIGHEST_FIRST)
     program = run_notebook()
-    assert "reverse=True" in program["program"].read_text()
+    assert "reverse=True" in program["program"].read_text("utf-8")
     kubelet, pod = program["start_kubelet"](), program["Pod"]("web", program["GPU"], 1)
     kubelet.admit(pod)
     assert pod.devices == {"d3"}
@@ -267,16 +272,16 @@ def test_the_program_of_a_student_copy_gives_a_device_to_a_pod(solved_here, tmp_
 
 def test_saving_a_changed_program_keeps_the_earlier_file(tmp_path):
     program, path = run_notebook(), tmp_path / "mine.py"
-    first = lab.save(program["main"], path).read_text()
+    first = lab.save(program["main"], path).read_text("utf-8")
     run("def gpu_score(request, requested, allocatable):\n    return 42", program)
-    assert "return 42" in lab.save(program["main"], path).read_text()
-    assert [other.read_text() for other in tmp_path.glob("mine?*.py")] == [first]
+    assert "return 42" in lab.save(program["main"], path).read_text("utf-8")
+    assert [other.read_text("utf-8") for other in tmp_path.glob("mine?*.py")] == [first]
 
 
-def test_ctrl_c_stops_the_saved_program_quietly(tmp_path_factory):
-    sockets = tmp_path_factory.mktemp("s")
+@needs_unix_sockets
+def test_ctrl_c_stops_the_saved_program_quietly(socket_folder):
     with subprocess.Popen(
-        [sys.executable, FINISHED, sockets],
+        [sys.executable, FINISHED, socket_folder],
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
     ) as process:
@@ -284,16 +289,16 @@ def test_ctrl_c_stops_the_saved_program_quietly(tmp_path_factory):
         process.send_signal(signal.SIGINT)
         assert b"Traceback" not in process.communicate()[1]
     assert process.returncode == 0
-    assert list(sockets.iterdir()) == []
+    assert list(socket_folder.iterdir()) == []
 
 
 def test_saving_never_overwrites_another_file(tmp_path):
     main, path = run_notebook()["main"], tmp_path / "mine.py"
     assert lab.save(main, path) == lab.save(main, path) == path
-    path.write_text("my edits")
+    path.write_text("my edits", "utf-8")
     with pytest.raises(ValueError, match=r"mine\.py"):
         lab.save(main, path)
-    assert path.read_text() == "my edits"
+    assert path.read_text("utf-8") == "my edits"
 
 
 @pytest.mark.slow

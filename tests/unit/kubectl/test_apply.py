@@ -190,9 +190,9 @@ def test_wrong_types_are_rejected_in_ignored_fields_too(cluster, container):
 
 
 def test_files_and_directories_are_read(cluster, tmp_path):
-    (tmp_path / "a.yaml").write_text(pod("a"))
-    (tmp_path / "b.json").write_text(json.dumps(yaml.safe_load(pod("b"))))
-    (tmp_path / "notes.txt").write_text("not a manifest")
+    (tmp_path / "a.yaml").write_text(pod("a"), "utf-8")
+    (tmp_path / "b.json").write_text(json.dumps(yaml.safe_load(pod("b"))), "utf-8")
+    (tmp_path / "notes.txt").write_text("not a manifest", "utf-8")
     assert cluster.kubectl(f"apply -f '{tmp_path}/a.yaml'") == "pod/a created"
     assert cluster.kubectl(f"apply -f '{tmp_path}'") == "pod/a unchanged\npod/b created"
 

@@ -106,7 +106,7 @@ def test_admin_access_shares_devices_with_ordinary_claims(cluster):
 @pytest.mark.parametrize("make", [claim, template])
 def test_admin_access_needs_the_namespace_label(cluster, make, tmp_path):
     path = tmp_path / "claim.json"
-    path.write_text(text(make("spy", request("gpu", adminAccess=True))))
+    path.write_text(text(make("spy", request("gpu", adminAccess=True))), "utf-8")
     message = "Forbidden: admin access to devices requires the `resource.kubernetes.io/admin-access: true`"
     with pytest.raises(ManifestError, match=message):
         cluster.apply(path)

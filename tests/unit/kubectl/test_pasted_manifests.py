@@ -121,16 +121,16 @@ def test_a_big_manifest_gets_a_few_lines(full):
 
 
 def test_the_manifests_of_the_labs_have_nothing_to_warn_about(full):
-    cells = (cell for path in LABS.glob("*.ipynb") for cell in json.loads(path.read_text())["cells"])
+    cells = (cell for path in LABS.glob("*.ipynb") for cell in json.loads(path.read_text("utf-8"))["cells"])
     sources = ("".join(cell["source"]) for cell in cells)
     texts = [source.partition("\n")[2] for source in sources if source.startswith("%%kubectl")]
-    texts += [path.read_text() for path in LABS.glob("manifests/*.yaml")]
+    texts += [path.read_text("utf-8") for path in LABS.glob("manifests/*.yaml")]
     objects = [document.value for text in texts for document in documents(text)]
     assert len(objects) > 30
     for obj in objects:
         assert list(ignored_fields(obj, full.state.gates)) == []
     for path in LABS.glob("manifests/*.yaml"):
-        for document in documents(path.read_text()):
+        for document in documents(path.read_text("utf-8")):
             assert list(strict_problems(document.value, full.state.gates)) == []
 
 

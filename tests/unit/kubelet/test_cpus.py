@@ -223,7 +223,7 @@ def test_real_state_files_round_trip() -> None:
     loaded = {}
     for path in sorted(Path(REAL).glob("cpu_manager_state-*")):
         policy = "none" if "-none" in path.name else "static"
-        text = path.read_text()
+        text = path.read_text("utf-8")
         loaded[policy] = read_state(text, policy)
         assert write_state(policy, *loaded[policy]) == text
     assert loaded["none"] == (frozenset(), {})
@@ -234,7 +234,7 @@ def test_real_state_files_round_trip() -> None:
 
 @needs_real
 def test_real_state_files_are_rejected_for_the_right_reason() -> None:
-    text = next(Path(REAL).glob("cpu_manager_state-static*")).read_text()
+    text = next(Path(REAL).glob("cpu_manager_state-static*")).read_text("utf-8")
     with pytest.raises(
         CPUManagerError, match='configured policy "none" differs from state checkpoint policy "static"'
     ):

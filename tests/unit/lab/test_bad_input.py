@@ -16,6 +16,7 @@ from kubedev.kubelet.config import KubeletConfig
 from kubedev.lab.session import Lab
 from kubedev.tools.kubelet.runner import KubeletTool
 from kubedev.wire.socket_dir import SocketDirectoryError, create_private_directory
+from tests.support.system import needs_unix_sockets
 
 GOOD = """apiVersion: v1
 kind: Pod
@@ -96,7 +97,7 @@ def test_one_invalid_document_rejects_the_whole_manifest(
 
 def test_manifest_error_starts_with_the_file_name(lab: Lab, tmp_path: Path) -> None:
     path = tmp_path / "cut.yaml"
-    path.write_text(BAD.replace("1Gi", "1.5Gi."))
+    path.write_text(BAD.replace("1Gi", "1.5Gi."), "utf-8")
     with pytest.raises(ManifestError, match=r"^cut\.yaml, document 1: .*1\.5Gi\."):
         lab.apply(path)
 
@@ -217,13 +218,15 @@ def directory() -> Iterator[Path]:
     path.rmdir()
 
 
+@needs_unix_sockets
 def test_socket_path_that_is_too_long_is_rejected(directory: Path) -> None:
     long = directory / ("d" * 100)
-    with pytest.raises(SocketDirectoryError, match=r"107 bytes.* 1\d\d.*shorter"):
+    with pytest.raises(SocketDirectoryError, match=r"10[37] bytes.* 1\d\d.*shorter"):
         start_kubelet(long)
     assert not long.exists()
 
 
+@needs_unix_sockets
 def test_read_only_socket_directory_is_rejected(directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     if os.geteuid() == 0:  # Root can write anywhere.
         monkeypatch.setattr(os, "access", lambda *_: False)
@@ -233,6 +236,7 @@ def test_read_only_socket_directory_is_rejected(directory: Path, monkeypatch: py
     assert list(directory.iterdir()) == []
 
 
+@needs_unix_sockets
 def test_directory_of_a_running_kubelet_is_left_alone(directory: Path) -> None:
     with socket.socket(socket.AF_UNIX) as live, socket.socket(socket.AF_UNIX) as plugin:
         for each, name in ((live, "kubelet.sock"), (plugin, "gpu.sock")):
@@ -243,14 +247,15 @@ def test_directory_of_a_running_kubelet_is_left_alone(directory: Path) -> None:
         assert {path.name for path in directory.iterdir()} == {"kubelet.sock", "gpu.sock"}
 
 
+@needs_unix_sockets
 def test_directory_with_unrelated_files_is_left_alone(directory: Path) -> None:
-    (directory / "thesis.odt").write_text("years of work")
+    (directory / "thesis.odt").write_text("years of work", "utf-8")
     with socket.socket(socket.AF_UNIX) as old:
         old.bind(str(directory / "gpu.sock"))
     with pytest.raises(SocketDirectoryError, match=r"neither sockets nor .*: thesis\.odt.*Move them"):
         start_kubelet(directory)
     assert {path.name for path in directory.iterdir()} == {"thesis.odt", "gpu.sock"}
-    assert (directory / "thesis.odt").read_text() == "years of work"
+    assert (directory / "thesis.odt").read_text("utf-8") == "years of work"
 
 
 def start_kubelet(directory: Path) -> None:

@@ -10,6 +10,7 @@ import pytest
 from kubedev import Cluster, Lab
 from kubedev.cluster.simulation import ClusterError
 from kubedev.lab.run import running
+from tests.support.system import needs_unix_sockets
 
 GPU = "nvidia.com/gpu"
 
@@ -24,6 +25,7 @@ def allocatable(cluster):
     return cluster.node().allocatable[GPU].value()
 
 
+@needs_unix_sockets
 def test_creating_clusters_suspends_the_least_recently_used_one_and_closes_none(new_cluster):
     first = new_cluster()
     first.start_plugin(GPU, devices=2)
@@ -75,6 +77,7 @@ def test_an_unknown_transport_or_plugin_mode_is_rejected(argument):
         Cluster(**{argument: "typo"})
 
 
+@needs_unix_sockets
 def test_pids_lists_every_process_when_names_repeat(new_cluster):
     cluster = new_cluster(nodes=2)
     for node in ("gpu-node-1", "gpu-node-2"):

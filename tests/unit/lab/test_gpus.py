@@ -40,7 +40,9 @@ def apply(cluster, *objects):
 
 
 def plugin_objects(config=None, **spec):
-    config_map, daemon_set = yaml.safe_load_all((MANIFESTS / "nvidia-device-plugin-config.yaml").read_text())
+    config_map, daemon_set = yaml.safe_load_all(
+        (MANIFESTS / "nvidia-device-plugin-config.yaml").read_text("utf-8")
+    )
     if config is not None:
         config_map["data"]["config.yaml"] = config if isinstance(config, str) else yaml.safe_dump(config)
     daemon_set["spec"]["template"]["spec"].update(spec)

@@ -12,6 +12,7 @@ import pytest
 from kubedev.lab import Lab, registration
 from kubedev.lab.run import idle
 from kubedev.lab.run.idle import IDLE_TIMEOUT, ActivityTracker
+from tests.support.system import needs_unix_sockets
 
 GPU = "nvidia.com/gpu"
 
@@ -85,6 +86,7 @@ def lab() -> Iterator[Lab]:
         yield made
 
 
+@needs_unix_sockets
 def test_suspended_cluster_has_no_processes_and_resumes_with_the_same_state(
     lab: Lab, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -105,6 +107,7 @@ def test_suspended_cluster_has_no_processes_and_resumes_with_the_same_state(
     assert len(lab.pids()) == len(before)
 
 
+@needs_unix_sockets
 def test_asking_for_pids_or_directories_resumes_the_cluster(lab: Lab) -> None:
     lab.rest()
     assert all(map(psutil.pid_exists, lab.pids().values()))
@@ -112,6 +115,7 @@ def test_asking_for_pids_or_directories_resumes_the_cluster(lab: Lab) -> None:
     assert all(map(os.path.isdir, lab.directories.values()))
 
 
+@needs_unix_sockets
 def test_fork_keeps_working_while_the_live_cluster_is_suspended(lab: Lab) -> None:
     lab.back()
     lab.set_health("d0", healthy=False)

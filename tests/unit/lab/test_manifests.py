@@ -80,10 +80,10 @@ def test_node_with_ten_thousand_devices_gets_a_plugin(lab: Lab) -> None:
 def test_real_manifests_with_huge_device_counts_run(lab: Lab) -> None:
     folder = Path(str(REAL))
     memory = {"alibabacloud.com/gpu-mem": "1Gi"}
-    lab.apply(f"{(folder / 'simon-gpu-node.yaml').read_text()}\n{pod(limits=memory)}")
+    lab.apply(f"{(folder / 'simon-gpu-node.yaml').read_text('utf-8')}\n{pod(limits=memory)}")
     assert lab.pod("p").phase == "Running"
     sgx = node("sgx", resources={"sgx.intel.com/epc": 98566144})
-    lab.apply(f"{sgx}---\n{(folder / 'intel-sgx-job.yaml').read_text()}")
+    lab.apply(f"{sgx}---\n{(folder / 'intel-sgx-job.yaml').read_text('utf-8')}")
     assert lab.pod("intelsgx-demo-job-0").phase == "Running"
 
 
@@ -221,7 +221,7 @@ def test_daemon_set_that_selects_no_node_creates_no_pods(lab: Lab) -> None:
 @pytest.mark.skipif(not REAL, reason="KUBEDEV_REAL_MANIFESTS is not set")
 @pytest.mark.parametrize(("name", "pods"), [("intel-fpga-ds.yaml", 2), ("intel-gpu-plugin-ds.yaml", 2)])
 def test_real_device_plugin_daemon_sets_run_on_every_node(lab: Lab, name: str, pods: int) -> None:
-    text = (Path(str(REAL)) / name).read_text()
+    text = (Path(str(REAL)) / name).read_text("utf-8")
     lab.apply(f"apiVersion: v1\nkind: Namespace\nmetadata: {{name: system}}\n---\n{text}")
     assert [found.phase for found in lab.state.store.pods.values()] == ["Running"] * pods
 

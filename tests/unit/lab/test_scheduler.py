@@ -40,7 +40,7 @@ def node_of(lab: Lab, name: str) -> str:
 
 
 def test_scheduler_configuration_is_read_from_a_file(tmp_path: Path) -> None:
-    (tmp_path / "scheduler.yaml").write_text(PACKING)
+    (tmp_path / "scheduler.yaml").write_text(PACKING, "utf-8")
     with new_lab(scheduler=tmp_path / "scheduler.yaml") as lab:
         for i in range(2):
             lab.apply(small_pod(f"p{i}", "packing"))

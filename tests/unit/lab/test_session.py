@@ -129,7 +129,7 @@ def test_exported_run_can_be_loaded_with_the_same_states(lab: Lab, tmp_path: Pat
     lab.apply(pod("web", 1))
     lab.restart_kubelet()
     lab.export(tmp_path / "run.json")
-    again = History.from_json((tmp_path / "run.json").read_text())
+    again = History.from_json((tmp_path / "run.json").read_text("utf-8"))
     assert [again[i].state for i in range(len(again))] == [
         lab.history[i].state for i in range(len(lab.history))
     ]

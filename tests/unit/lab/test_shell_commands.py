@@ -1,12 +1,12 @@
 """Which shell commands count as running kubectl. A real shell with a stub for kubectl gives the expected answers."""
 
 import os
-import shutil
 import subprocess
 
 import pytest
 
 from kubedev.lab._shell_commands import runs_kubectl
+from tests.support.system import needs_unix_shell
 
 SCRIPTS = [
     "kubectl get pods",
@@ -50,12 +50,20 @@ SCRIPTS = [
 ]
 
 
-@pytest.mark.skipif(not shutil.which("bash") or os.name == "nt", reason="needs bash")
+@needs_unix_shell
 @pytest.mark.parametrize("script", SCRIPTS)
 def test_only_a_script_that_runs_kubectl_counts(script, tmp_path):
     stub = tmp_path / "kubectl"
-    stub.write_text(f'#!/bin/sh\ntouch "{tmp_path}/called"\n')
+    stub.write_text(f'#!/bin/sh\ntouch "{tmp_path}/called"\n', "utf-8")
     stub.chmod(0o755)
     environment = {"PATH": f"{tmp_path}{os.pathsep}{os.defpath}"}
     subprocess.run(["bash", "-c", script], cwd=tmp_path, env=environment, capture_output=True, check=False)
     assert runs_kubectl(script) == (tmp_path / "called").exists()
+
+
+@pytest.mark.parametrize(
+    "program", ["Kubectl", "KUBECTL.EXE", r".\kubectl.bat", "CMD /c kubectl", "wsl kubectl"]
+)
+def test_the_spellings_that_work_on_windows_count(program):
+    assert runs_kubectl(f"{program} get pods")
+    assert not runs_kubectl(f"echo {program} get pods")

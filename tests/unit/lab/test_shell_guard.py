@@ -9,6 +9,7 @@ import pytest
 
 from tests.conftest import ROOT
 from tests.notebooks.labs import LABS, code_cells, for_each, read
+from tests.support.system import needs_unix_shell
 
 RUN_CELLS = """
 import json, sys
@@ -35,10 +36,10 @@ STOPPED = [
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(sys.platform == "win32", reason="the fake kubectl is a shell script")
+@needs_unix_shell
 def test_a_lab_stops_kubectl_and_a_readers_own_notebook_gets_one_warning(tmp_path):
     fake = tmp_path / "kubectl"
-    fake.write_text(f'#!/bin/sh\necho "$1" >> "{tmp_path}/calls"\n')
+    fake.write_text(f'#!/bin/sh\necho "$1" >> "{tmp_path}/calls"\n', "utf-8")
     fake.chmod(0o755)
     cells = [
         "%load_ext kubedev\n!kubectl no-lab",
@@ -55,7 +56,7 @@ def test_a_lab_stops_kubectl_and_a_readers_own_notebook_gets_one_warning(tmp_pat
     environment = {"PATH": f"{tmp_path}{os.pathsep}{os.defpath}", "HOME": str(tmp_path), "SHELL": "/bin/sh"}
     command = [sys.executable, "-c", RUN_CELLS, json.dumps(cells)]
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=True)
-    assert (tmp_path / "calls").read_text().splitlines() == [
+    assert (tmp_path / "calls").read_text("utf-8").splitlines() == [
         "no-lab",
         "warned",
         "own-notebook",

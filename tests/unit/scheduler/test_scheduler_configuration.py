@@ -29,7 +29,7 @@ def load_error(text: str) -> ConfigurationError:
 
 @needs_real
 def test_real_configuration_with_three_profiles_loads() -> None:
-    text = (Path(REAL) / "kubeschedulerconfig-profiles.yaml").read_text()
+    text = (Path(REAL) / "kubeschedulerconfig-profiles.yaml").read_text("utf-8")
     default, no_image, packing = load_configuration(text).profiles
     assert [default.scheduler_name, no_image.scheduler_name, packing.scheduler_name] == [
         "default-scheduler",
@@ -45,7 +45,7 @@ def test_real_configuration_with_three_profiles_loads() -> None:
 
 @needs_real
 def test_real_configuration_with_an_unregistered_plugin_is_rejected() -> None:
-    text = (Path(REAL) / "sp-noderesources-scheduler-config.yaml").read_text()
+    text = (Path(REAL) / "sp-noderesources-scheduler-config.yaml").read_text("utf-8")
     with pytest.raises(ConfigurationError) as caught:
         load_configuration(text)
     assert caught.value.stage == "build"

@@ -24,6 +24,7 @@ from kubedev.tools.notebooks import is_note, read_notebook
 from kubedev.tools.repository import OWNER_PLACEHOLDER, github_pages_link, repository
 from tests.conftest import ROOT
 from tests.lab_server import private_environment
+from tests.support.system import needs_checkout
 
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
 PINS = (ROOT / "binder" / "requirements.txt").read_text("utf-8").splitlines()
@@ -51,7 +52,7 @@ def test_the_notebook_package_of_binders_image_is_pinned_to_match_jupyterlab() -
 
 def test_python_is_pinned_to_a_supported_version() -> None:
     """See https://github.com/pyiron/pyiron_base/issues/1427"""
-    runtime = (ROOT / "binder" / "runtime.txt").read_text().strip()
+    runtime = (ROOT / "binder" / "runtime.txt").read_text("utf-8").strip()
     version = re.fullmatch(r"python-(3\.\d+)", runtime)
     assert version
     assert Requirement(f"python{PROJECT['requires-python']}").specifier.contains(version[1])
@@ -61,7 +62,7 @@ def test_postbuild_does_not_build_jupyterlab_extensions() -> None:
     """See https://github.com/pyiron/pyiron_base/issues/1427"""
     script = ROOT / "binder" / "postBuild"
     assert os.access(script, os.X_OK)
-    text = script.read_text()
+    text = script.read_text("utf-8")
     assert "pip install --no-deps ." in text
     assert "labextension" not in text
     assert "lab build" not in text
@@ -126,7 +127,7 @@ def test_one_command_replaces_the_address_everywhere(checkout, given) -> None:
 )
 def test_a_bad_address_or_a_damaged_page_changes_nothing(checkout, given) -> None:
     if given == "no markers":
-        (checkout / "labs/README.md").write_text("# The labs")
+        (checkout / "labs/README.md").write_text("# The labs", "utf-8")
         given = "https://github.com/ada/labs"
     before = published_texts(checkout)
     with pytest.raises(SystemExit, match="2"):
@@ -144,7 +145,9 @@ def test_an_installed_wheel_reads_the_address_from_its_metadata(tmp_path, monkey
     metadata = tmp_path / "kubedev_lab-1.0.dist-info/METADATA"
     metadata.parent.mkdir()
     for owner, expected in (("ada", "https://github.com/ada/labs"), (OWNER_PLACEHOLDER, "")):
-        metadata.write_text(f"Name: kubedev-lab\nProject-URL: Repository, https://github.com/{owner}/labs\n")
+        metadata.write_text(
+            f"Name: kubedev-lab\nProject-URL: Repository, https://github.com/{owner}/labs\n", "utf-8"
+        )
         assert repository() == expected
 
 
@@ -158,13 +161,7 @@ def link_to(address: str) -> str:
     return f"https://mybinder.org/v2/gh/{where}/HEAD?urlpath={path}"
 
 
-needs_git = pytest.mark.skipif(
-    not (ROOT / ".git").exists(),
-    reason="needs a git checkout",
-)
-
-
-@needs_git
+@needs_checkout
 def test_repository_address_appears_only_in_files_that_the_badge_command_updates() -> None:
     address = re.compile(r"github\.com/[^/\s]+/kubedev\b")
     listed = subprocess.run(
@@ -177,7 +174,7 @@ def test_repository_address_appears_only_in_files_that_the_badge_command_updates
     )
 
 
-@needs_git
+@needs_checkout
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
 def test_fresh_binder_environment_runs_lab_00(tmp_path: Path) -> None:
@@ -199,7 +196,9 @@ def test_fresh_binder_environment_runs_lab_00(tmp_path: Path) -> None:
     run("binder/postBuild")
     run(pip, "check")
     settings = environment / "share" / "jupyter" / "lab" / "settings" / "overrides.json"
-    assert settings.read_text() == (ROOT / "kubedev" / "tools" / "jupyter" / "overrides.json").read_text()
+    assert settings.read_text("utf-8") == (
+        ROOT / "kubedev" / "tools" / "jupyter" / "overrides.json"
+    ).read_text("utf-8")
     assert '"collapsed"' in run(environment / "bin" / "jupyter", "lab", "workspaces", "export")
     output = run(environment / "bin" / "kubedev", "run", f"labs/{FIRST.name}")
     assert re.fullmatch(rf"{FIRST.stem}  [0-9.]+ s  ok\n", output)

@@ -31,7 +31,9 @@ def write(tmp_path: Path) -> Write:
         code = {"cell_type": "code", "metadata": {}, "execution_count": None, "outputs": []}
         cells = [{**code, "id": f"cell-{i}", "source": source} for i, source in enumerate(sources)]
         path = tmp_path / f"{name}.ipynb"
-        path.write_text(json.dumps({"cells": cells, "metadata": {}, "nbformat": 4, "nbformat_minor": 5}))
+        path.write_text(
+            json.dumps({"cells": cells, "metadata": {}, "nbformat": 4, "nbformat_minor": 5}), "utf-8"
+        )
         return path
 
     return write
@@ -115,12 +117,16 @@ def test_copying_adds_missing_files_and_never_overwrites(tmp_path: Path) -> None
     (source / "more").mkdir(parents=True)
     (source / ".checkpoints").mkdir()
     for name in ("a", "b", "more/c", ".hidden", ".checkpoints/a"):
-        (source / name).write_text(f"new {name}")
+        (source / name).write_text(f"new {name}", "utf-8")
     target.mkdir()
-    (target / "a").write_text("mine")
+    (target / "a").write_text("mine", "utf-8")
     assert copy_missing(source, target) == 2
     assert copy_missing(source, target) == 0
-    there = {str(path.relative_to(target)): path.read_text() for path in target.rglob("*") if path.is_file()}
+    there = {
+        path.relative_to(target).as_posix(): path.read_text("utf-8")
+        for path in target.rglob("*")
+        if path.is_file()
+    }
     assert there == {"a": "mine", "b": "new b", "more/c": "new more/c"}
 
 
@@ -128,14 +134,14 @@ def test_copying_adds_missing_files_and_never_overwrites(tmp_path: Path) -> None
 def test_run_prints_one_line_per_lab_and_does_not_modify_notebooks(write: Write) -> None:
     good = write("00-good", "print(1)", "import os; os.getcwd()")
     bad = write("01-bad", "x = 1", "1 / 0", "print('never')")
-    before = good.read_text(), bad.read_text()
+    before = good.read_text("utf-8"), bad.read_text("utf-8")
     ran = kubedev_command("run", good, bad, mark="run-lines")
     first, second = ran.stdout.splitlines()
     assert re.fullmatch(r"00-good  [0-9.]+ s  ok", first)
     failed = r"01-bad  [0-9.]+ s  failed  cell cell-1: ZeroDivisionError: division by zero"
     assert re.fullmatch(failed, second)
     assert ran.returncode == 1
-    assert (good.read_text(), bad.read_text()) == before
+    assert (good.read_text("utf-8"), bad.read_text("utf-8")) == before
     assert sorted(path.name for path in good.parent.iterdir()) == ["00-good.ipynb", "01-bad.ipynb"]
     assert leftover_processes("run-lines") == []
 
@@ -179,7 +185,7 @@ def test_run_reports_the_cell_that_killed_the_kernel_or_timed_out(write: Write) 
 
 def test_run_reports_a_file_that_is_not_a_notebook(tmp_path: Path) -> None:
     path = tmp_path / "00-text.ipynb"
-    path.write_text("not a notebook")
+    path.write_text("not a notebook", "utf-8")
     assert run.execute(path).error.startswith("is not a notebook: invalid JSON on line 1")
 
 

@@ -1,6 +1,7 @@
 """The course outline and plans, links to sections, `kubedev progress` and `kubedev reset`."""
 
 import json
+import os
 import re
 from pathlib import Path
 from types import SimpleNamespace
@@ -131,10 +132,10 @@ def test_the_committed_tables_are_up_to_date() -> None:
 def test_nothing_is_written_if_a_page_has_lost_a_marker(guide, tmp_path) -> None:
     pages = {tmp_path / "README.md": BEGIN + END, tmp_path / "teaching.md": guide}
     for path, text in pages.items():
-        path.write_text(text)
+        path.write_text(text, "utf-8")
     with pytest.raises(ValueError, match=r"teaching\.md"):
         write_pages(tmp_path, course(LABS), "")
-    assert {path: path.read_text() for path in pages} == pages
+    assert {path: path.read_text("utf-8") for path in pages} == pages
 
 
 def test_the_command_lists_links_that_open_each_section(capsys: pytest.CaptureFixture[str]) -> None:
@@ -159,7 +160,7 @@ def test_a_link_opens_a_section_or_the_top_with_a_note(where, cell, tmp_path, mo
 def test_answers_from_earlier_releases_count_next_to_new_ones(tmp_path, monkeypatch, capsys) -> None:
     monkeypatch.chdir(tmp_path)
     old = {"progress": {"00-numbers": False, "00-exercise-check": True, "04-exercise-1-check": False}}
-    progress_file.FILE.write_text(json.dumps(old))
+    progress_file.FILE.write_text(json.dumps(old), "utf-8")
     lesson = Lesson("00")
     choices = [Choice(3, "3", "Too few."), Choice(4, "4")]
     lesson.add_question("numbers")(lambda: Question("How many?", choices=choices, answer=4, explanation="."))
@@ -169,7 +170,7 @@ def test_answers_from_earlier_releases_count_next_to_new_ones(tmp_path, monkeypa
     rows = [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()[1:]]
     assert rows == ["00 1 of 2 1 of 1", "04 0 of 0 0 of 1"]
     reset.delete_answers(progress_file.FILE, ["00"])
-    assert json.loads(progress_file.FILE.read_text()) == {"progress": {"04-exercise-1-check": False}}
+    assert json.loads(progress_file.FILE.read_text("utf-8")) == {"progress": {"04-exercise-1-check": False}}
 
 
 def test_prediction_and_check_results_are_saved_in_one_file(
@@ -185,7 +186,7 @@ def test_prediction_and_check_results_are_saved_in_one_file(
         Checked(broken)
     assert progress.main([str(tmp_path)]) == 0
     assert "0 of 1" in capsys.readouterr().out
-    kept = json.loads((tmp_path / progress_file.FILE).read_text())
+    kept = json.loads((tmp_path / progress_file.FILE).read_text("utf-8"))
     assert kept["progress"] == {"00-numbers": False, "00-exercise-check": True}
     assert progress.main([str(tmp_path / "nobody")]) == 1
     assert "no .kubedev-answers.json yet" in capsys.readouterr().out
@@ -199,7 +200,7 @@ def test_cell_is_identified_by_the_session_name_or_else_by_its_source(
     for name, code in (("01-a.ipynb", "check(1)"), ("04-b.ipynb", "check(4)")):
         notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(code, id="one-check")])
         nbformat.write(notebook, tmp_path / name)
-    (tmp_path / "00-broken.ipynb").write_text("not a notebook")
+    (tmp_path / "00-broken.ipynb").write_text("not a notebook", "utf-8")
     monkeypatch.setenv("JPY_SESSION_NAME", session)
     parent: dict[str, object] = {"metadata": {"cellId": "one-check"}, "content": {"code": "check(4)"}}
     shell = SimpleNamespace(kernel=SimpleNamespace(get_parent=lambda: parent))
@@ -216,18 +217,18 @@ def test_reset_restores_a_lab_and_clears_its_answers(
 ) -> None:
     original = nbformat.writes(nbformat.v4.new_notebook())
     for name in ("00-a.ipynb", "01-b.ipynb"):
-        (tmp_path / name).write_text("done")
+        (tmp_path / name).write_text("done", "utf-8")
     answers = {"00-x": {"a": 1}, "01-y": {"a": 1}, "progress": {"00-x": True, "01-y": False}}
-    (tmp_path / progress_file.FILE).write_text(json.dumps(answers))
+    (tmp_path / progress_file.FILE).write_text(json.dumps(answers), "utf-8")
     monkeypatch.setattr(reset, "prepare_work_folder", lambda upgrade: tmp_path)
     monkeypatch.setattr(reset, "original", lambda notebook: original)
-    monkeypatch.setattr("sys.stdin", open("/dev/null"))  # noqa: SIM115
+    monkeypatch.setattr("sys.stdin", open(os.devnull, encoding="utf-8"))  # noqa: SIM115
     assert reset.main(["00"]) == 1
-    assert (tmp_path / "00-a.ipynb").read_text() == "done", "reset must ask for confirmation"
+    assert (tmp_path / "00-a.ipynb").read_text("utf-8") == "done", "reset must ask for confirmation"
     assert reset.main(["00", "--yes"]) == 0
-    assert (tmp_path / "00-a.ipynb").read_text() == original
-    assert (tmp_path / "01-b.ipynb").read_text() == "done"
-    assert json.loads((tmp_path / progress_file.FILE).read_text()) == {
+    assert (tmp_path / "00-a.ipynb").read_text("utf-8") == original
+    assert (tmp_path / "01-b.ipynb").read_text("utf-8") == "done"
+    assert json.loads((tmp_path / progress_file.FILE).read_text("utf-8")) == {
         "01-y": {"a": 1},
         "progress": {"01-y": False},
     }
@@ -235,5 +236,5 @@ def test_reset_restores_a_lab_and_clears_its_answers(
 
 
 def test_the_file_with_answers_is_ignored_by_git() -> None:
-    assert str(progress_file.FILE) in (ROOT / ".gitignore").read_text().splitlines()
+    assert str(progress_file.FILE) in (ROOT / ".gitignore").read_text("utf-8").splitlines()
     assert notebooks.original(LABS / "mine.ipynb") is None

@@ -11,6 +11,7 @@ from kubedev.tools.slides.deck import deck_html, markdown_html
 from kubedev.tools.slides.talk import plan_talk
 from kubedev.tools.slides.talk_html import talk_html
 from tests.conftest import ROOT
+from tests.support.system import needs_quickjs
 from tests.unit.tools.test_talk import code, notebook, text
 
 HERE = Path(__file__).parent
@@ -57,11 +58,13 @@ def whole(*cells):
         ("`$` and $x$ and `$`", ["x"]),
     ],
 )
+@needs_quickjs
 def test_formulas_are_drawn(source, expected):
     assert formulas(markdown_html(source)) == expected
 
 
 @pytest.mark.parametrize("name", ["align", "align*", "aligned", "eqnarray", "cases", "pmatrix"])
+@needs_quickjs
 def test_an_environment_is_drawn_without_its_labels(name):
     source = f"\\begin{{{name}}}\na &= 1 \\label{{a}} \\\\ % the first\nb &= 2 \\nonumber\n\\end{{{name}}}"
     html, warnings = whole(text(source))
@@ -78,6 +81,7 @@ def test_an_environment_is_drawn_without_its_labels(name):
         (r"\begin{align}a&=1\\[4pt]b&=2\end{align}", r"\begin{aligned}a&=1\\b&=2\end{aligned}"),
     ],
 )
+@needs_quickjs
 def test_two_ways_to_write_a_formula_have_the_same_shapes(source, same):
     first, second = (BeautifulSoup(markdown_html(f"$${each}$$"), "html.parser") for each in (source, same))
     assert [path["d"] for path in first("path")] == [path["d"] for path in second("path")] != []
@@ -90,14 +94,17 @@ def height(latex):
 
 @pytest.mark.parametrize("content", [r"\sum_i x_i", r"\frac{\prod_i x_i}{n}", r"\bigcup_i D_i"])
 @pytest.mark.parametrize("template", [r"\left(%s\right)", r"\begin{cases}\displaystyle %s\end{cases}"])
+@needs_quickjs
 def test_brackets_are_about_as_tall_as_their_content(template, content):
     assert height(content) <= height(template % content) < 1.5 * height(content)
 
 
+@needs_quickjs
 def test_a_line_break_outside_an_environment_starts_a_new_line():
     assert height(r"a = 1 \\ b = 2") > 2 * height("a = 1, b = 2")
 
 
+@needs_quickjs
 def test_a_formula_does_not_depend_on_the_ones_before_it():
     cells = [r"$$\def\pi{3} \def\own{1} \pi \label{a}$$", r"$$\pi + 1 \label{a}$$", r"$$\own$$"]
     html, (warning,) = whole(*map(text, cells))
@@ -153,6 +160,7 @@ def test_the_course_has_no_formula():
 
 
 @pytest.mark.parametrize("build", [talk, whole])
+@needs_quickjs
 def test_formulas_are_drawn_in_headings_notes_and_outputs(build):
     output = code("Math('e')")
     output.outputs = [nbformat.v4.new_output("display_data", {"text/latex": r"$\displaystyle e$"})]
@@ -196,6 +204,7 @@ def test_a_deck_is_built_with_a_warning_if_formulas_cannot_be_drawn_here(monkeyp
 
 
 @pytest.mark.parametrize(("columns", "line", "count"), [("cc", "", 0), ("c|c", "", 1), ("c|c", r"\hline", 2)])
+@needs_quickjs
 def test_an_array_keeps_its_lines(columns, line, count):
     html = markdown_html(rf"$$\begin{{array}}{{{columns}}} |a| & b \\ {line} c & d \end{{array}}$$")
     assert len(BeautifulSoup(html, "html.parser").select("line[stroke-width]")) == count

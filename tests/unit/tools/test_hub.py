@@ -19,7 +19,7 @@ def megabytes(text: str) -> float:
 
 def test_image_uses_the_same_versions_as_binder() -> None:
     image = (HUB / "Dockerfile").read_text("utf-8")
-    python = (ROOT / "binder" / "runtime.txt").read_text().strip().removeprefix("python-")
+    python = (ROOT / "binder" / "runtime.txt").read_text("utf-8").strip().removeprefix("python-")
     assert f"FROM python:{python}-slim" in image
     assert "pip install --no-cache-dir -r binder/requirements.txt" in image
     assert "pip install --no-cache-dir --no-deps ." in image

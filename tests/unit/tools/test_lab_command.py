@@ -24,6 +24,7 @@ from kubedev.tools import lab as launch
 from kubedev.tools import lab_copies
 from tests.conftest import ROOT
 from tests.lab_server import LabServer, leftover_processes, marked
+from tests.support.system import needs_unix_signals
 
 T = TypeVar("T")
 
@@ -33,7 +34,8 @@ def notebook(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = tmp_path_factory.mktemp("labs") / "00-one.ipynb"
     kernel = {"name": "python3", "display_name": "Python 3 (ipykernel)", "language": "python"}
     path.write_text(
-        json.dumps({"cells": [], "metadata": {"kernelspec": kernel}, "nbformat": 4, "nbformat_minor": 5})
+        json.dumps({"cells": [], "metadata": {"kernelspec": kernel}, "nbformat": 4, "nbformat_minor": 5}),
+        "utf-8",
     )
     return path
 
@@ -67,13 +69,14 @@ def listening(*processes: psutil.Process) -> set[str]:
     return {connection.laddr.ip for connection in connections if connection.status == psutil.CONN_LISTEN}
 
 
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
+@pytest.mark.parametrize("name", ["SIGINT", "SIGTERM", "SIGHUP"])
 @pytest.mark.slow
-def test_stopping_leaves_no_process_file_or_port(notebook: Path, tmp_path: Path, number: int) -> None:
+@needs_unix_signals
+def test_stopping_leaves_no_process_file_or_port(notebook: Path, tmp_path: Path, name: str) -> None:
     server = LabServer(notebook, tmp_path / "home")
     private = runtime_folder(kernel_of(server, notebook.name))
     assert private.stat().st_mode & 0o777 == 0o700
-    assert server.stop(number) == 0
+    assert server.stop(signal.Signals[name]) == 0
     assert server.printed.rstrip().endswith("Stopped.")
     assert leftover_processes(server.mark) == []
     assert not private.exists()
@@ -81,6 +84,7 @@ def test_stopping_leaves_no_process_file_or_port(notebook: Path, tmp_path: Path,
         socket.create_connection(("127.0.0.1", server.port), timeout=5)
 
 
+@needs_unix_signals
 def test_signal_during_startup_exits_with_130(notebook: Path, tmp_path: Path) -> None:
     command = [sys.executable, "-m", "kubedev", "lab", str(notebook), "--no-browser"]
     with subprocess.Popen(
@@ -167,7 +171,7 @@ def test_default_layout_is_clean_and_user_settings_are_untouched(notebook: Path,
         / "themes.jupyterlab-settings"
     )
     mine.parent.mkdir(parents=True)
-    mine.write_text('{"theme": "JupyterLab Dark"}')
+    mine.write_text('{"theme": "JupyterLab Dark"}', "utf-8")
     server = LabServer(notebook, home)
     settings = server.api("/lab/api/settings/@jupyterlab/apputils-extension:notification")
     defaults = settings["schema"]["properties"]
@@ -218,8 +222,8 @@ def test_error_names_a_folder_that_cannot_be_created(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "shipped").mkdir()
-    (tmp_path / "shipped" / "00-one.ipynb").write_text("new")
-    (tmp_path / "kubedev-labs").write_text("a file in the way")
+    (tmp_path / "shipped" / "00-one.ipynb").write_text("new", "utf-8")
+    (tmp_path / "kubedev-labs").write_text("a file in the way", "utf-8")
     monkeypatch.setattr(lab_copies, "packaged_labs_dir", lambda: tmp_path / "shipped")
     monkeypatch.setattr(lab_copies, "is_installed", lambda: True)
     monkeypatch.chdir(tmp_path)
@@ -245,16 +249,21 @@ def test_terminals_find_kubedev_and_links_to_its_source_open(
             address = f"ws://127.0.0.1:{server.port}/terminals/websocket/{name}?token={server.token}"
             terminal = await websocket_connect(address)
             await terminal.write_message(json.dumps(["stdin", f"command -v kubedev > {found}; exit\n"]))
-            while await terminal.read_message() is not None and not (found.exists() and found.read_text()):
+            while await terminal.read_message() is not None and not (
+                found.exists() and found.read_text("utf-8")
+            ):
                 pass
             terminal.close()
 
         with ThreadPoolExecutor(1) as thread:  # this thread may already have an event loop
             thread.submit(lambda: asyncio.run(type_command())).result()
-        assert found.read_text().strip() == f"{scripts}/kubedev"
+        assert found.read_text("utf-8").strip() == f"{scripts}/kubedev"
 
         source = server.api("/api/contents/kubedev/core/fits.py")
-        assert (source["content"], source["writable"]) == ((ROOT / "kubedev/core/fits.py").read_text(), False)
+        assert (source["content"], source["writable"]) == (
+            (ROOT / "kubedev/core/fits.py").read_text("utf-8"),
+            False,
+        )
         assert server.api("/api/contents/kubedev/core/fits.py/checkpoints") == []
         assert not (notebook.parent / "kubedev").exists()
     finally:

@@ -32,6 +32,7 @@ from kubedev.kubelet.pods import PodRecord
 from kubedev.kubelet.topology.merge import NUMAInfo
 from kubedev.lab.session import Lab
 from kubedev.tools.kubelet.command import main as kubelet_main
+from tests.support.system import needs_unix_sockets
 from tests.unit.kubelet.test_kubelet import Driver, amounts
 
 REAL = os.environ.get("KUBEDEV_REAL_MANIFESTS", "")
@@ -47,7 +48,7 @@ BIG = amounts(cpu="64", memory="64Gi", pods="110")
 
 
 def real(name: str) -> str:
-    return Path(REAL, name).read_text() if REAL else ""
+    return Path(REAL, name).read_text("utf-8") if REAL else ""
 
 
 def parse_config(text: str) -> KubeletConfig:
@@ -391,7 +392,7 @@ def test_enabled_feature_gate_becomes_a_switch() -> None:
 
 def test_cluster_is_configured_from_a_file_or_by_applying_a_configuration(tmp_path: Path) -> None:
     file = tmp_path / "kubelet.yaml"
-    file.write_text(f"{PINNED}registerNode: true\n")
+    file.write_text(f"{PINNED}registerNode: true\n", "utf-8")
     with Lab("configured", nodes=1, transport="memory", config=file) as lab:
         assert [note.rpartition(": ")[2] for note in lab.notes] == ["registerNode"]
         (agent,) = lab.state.kubelets.values()
@@ -440,7 +441,7 @@ def test_flags_override_the_configuration_file(tmp_path: Path, capsys: pytest.Ca
     from kubedev.tools.kubelet.flags import add_flags, configuration_from_flags
 
     file = tmp_path / "kubelet.yaml"
-    file.write_text(PINNED + "topologyManagerPolicy: restricted\n")
+    file.write_text(PINNED + "topologyManagerPolicy: restricted\n", "utf-8")
     parser = ArgumentParser()
     add_flags(parser)
 
@@ -452,7 +453,12 @@ def test_flags_override_the_configuration_file(tmp_path: Path, capsys: pytest.Ca
     assert config("--reserved-cpus", "0-3").reserved_system_cpus == {0, 1, 2, 3}
     assert config("--numa", "4").numa.nodes == (0, 1, 2, 3)
     assert config("--numa", "4", "--topology-manager-policy", "none").topology_manager_policy == "none"
-    file.write_text(HEADER + "cpuManagerPolicy: static\n")
+
+
+@needs_unix_sockets
+def test_the_kubelet_does_not_start_with_a_bad_configuration_file(tmp_path, capsys):
+    file = tmp_path / "kubelet.yaml"
+    file.write_text(HEADER + "cpuManagerPolicy: static\n", "utf-8")
     assert kubelet_main(["--dir", str(tmp_path / "dir"), "--config", str(file)]) == 1
     assert (
         "kubedev kubelet: the kubelet can't start: [cpumanager] unable to determine reserved CPU resources"

@@ -1,18 +1,24 @@
 """macOS and Windows, simulated on Linux by taking away what they lack."""
 
 import os
+import shlex
 import shutil
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
+import nbformat
 import pytest
 
 from kubedev import Cluster
+from kubedev.kubectl.command_line import split_words
+from kubedev.tools import run
 from kubedev.tools.check_plugin import supervisor
+from kubedev.tools.jupyter import kernels
 from kubedev.tools.slides.handout import find_browser
 from kubedev.wire import socket_dir
+from tests.support.system import needs_ps, needs_unix_files, needs_unix_sockets
 
 # Other packages are imported first, because they would look for Windows' own modules.
 WINDOWS = """
@@ -54,8 +60,6 @@ for command in ("kubelet --dir d", "plugin --kubelet-socket d/kubelet.sock", "ch
     assert main(command.split()) != 0
 """
 
-needs_ps = pytest.mark.skipif(not shutil.which("ps"), reason="ps isn't installed")
-
 
 def run_on_windows(code, folder):
     done = subprocess.run([sys.executable, "-c", WINDOWS + code], cwd=folder, capture_output=True, text=True)
@@ -75,6 +79,7 @@ def test_the_commands_that_need_unix_sockets_say_so_on_windows(tmp_path):
 
 
 @pytest.mark.parametrize("length", [40, 41, 48])
+@needs_unix_sockets
 def test_a_long_resource_name_registers_with_the_socket_limit_of_macos(monkeypatch, length):
     resource = "intel.com/intel_sriov_netdevices"  # the longest that isn't shortened for its socket
     monkeypatch.setattr(socket_dir, "MAX_SOCKET_PATH", 103)
@@ -115,14 +120,22 @@ def test_check_plugin_kills_a_plugins_orphans_without_proc_or_adoption(tmp_path)
 @pytest.mark.parametrize(
     ("variable", "program"),
     [
-        ("HOME", "Applications/Google Chrome.app/Contents/MacOS/Google Chrome"),
-        ("PATH", "microsoft-edge"),
+        pytest.param(
+            "HOME", "Applications/Google Chrome.app/Contents/MacOS/Google Chrome", marks=needs_unix_files
+        ),
+        ("PATH", "chrome.exe" if os.name == "nt" else "microsoft-edge"),
         ("PROGRAMFILES", "Google/Chrome/Application/chrome.exe"),
         ("LOCALAPPDATA", "Google/Chrome/Application/chrome.exe"),
         ("PROGRAMFILES(X86)", "Microsoft/Edge/Application/msedge.exe"),
     ],
 )
 def test_a_browser_is_found_where_its_installer_puts_it(tmp_path, monkeypatch, variable, program):
+    def ignore_installed_browsers(name):
+        found = which(name)
+        return found if found and Path(found).is_relative_to(tmp_path) else None
+
+    which = shutil.which
+    monkeypatch.setattr(shutil, "which", ignore_installed_browsers)
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setenv(variable, str(tmp_path))
     assert find_browser() is None
@@ -130,3 +143,23 @@ def test_a_browser_is_found_where_its_installer_puts_it(tmp_path, monkeypatch, v
     file.parent.mkdir(parents=True, exist_ok=True)
     file.touch(0o755)
     assert Path(find_browser()) == file
+
+
+@pytest.mark.parametrize(
+    "path", [r"manifests\two-gpus.yaml", r"..\..\a.yaml", r"C:\$old\(1).yaml", r"\\pc\a\b.yaml"]
+)
+@pytest.mark.parametrize("command", ["apply -f {}", "apply --filename={}", "patch pod web --patch-file {}"])
+def test_a_path_keeps_its_backslashes_only_on_windows(monkeypatch, command, path):
+    line, escapes = command.format(path), r"patch -f my\ pod.yaml -p {\"a\.b\":1}"
+    monkeypatch.setattr(sys, "platform", "win32")
+    assert split_words(line) == line.split()
+    assert split_words(escapes) == shlex.split(escapes)
+    monkeypatch.setattr(sys, "platform", "linux")
+    assert split_words(line) == shlex.split(line)
+
+
+def test_a_kernel_without_unix_sockets_is_encrypted(tmp_path, monkeypatch):
+    monkeypatch.setattr(kernels, "have_unix_sockets", lambda: False)
+    cell = nbformat.v4.new_code_cell("assert get_ipython().kernel.parent.shell_socket.curve_server")
+    nbformat.write(nbformat.v4.new_notebook(cells=[cell]), tmp_path / "mine.ipynb")
+    assert run.execute(tmp_path / "mine.ipynb").error == ""

@@ -7,6 +7,7 @@ import sys
 import tomllib
 
 from tests.support.manual_commands import ROOT, commands
+from tests.support.system import needs_git
 
 
 def test_the_manuals_command_sets_the_address(tmp_path):
@@ -31,6 +32,7 @@ def test_the_manual_installs_an_extra_that_exists_and_builds_the_site_as_the_wor
     assert all(" ".join(command) in workflow for command in (download, build))
 
 
+@needs_git
 def test_git_ignores_what_the_manuals_commands_build_but_not_their_source(tmp_path):
     shutil.copy(ROOT / ".gitignore", tmp_path)
     built = ["site/index.html", "pyodide/pyodide.js", "slides/talk.html"]

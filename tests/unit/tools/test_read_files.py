@@ -19,9 +19,17 @@ from kubedev.tools.kubelet import command
 from kubedev.tools.kubelet.flags import add_flags, configuration_from_flags
 from kubedev.tools.slides import deck
 from kubedev.wire.rpc.go_errors import to_go_error
+from tests.support.system import needs_symlinks, needs_unix_files, needs_unix_sockets
 
 
-@pytest.fixture(params=["pipe", "folder", "loop", "device"])
+@pytest.fixture(
+    params=[
+        pytest.param("pipe", marks=needs_unix_files),
+        "folder",
+        pytest.param("loop", marks=needs_symlinks),
+        pytest.param("device", marks=needs_unix_files),
+    ]
+)
 def special_file(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     path = tmp_path / "no.ipynb"
     if request.param == "pipe":
@@ -33,6 +41,7 @@ def special_file(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     return path
 
 
+@needs_unix_sockets
 def test_special_file_is_rejected_as_a_kubelet_configuration(
     special_file: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -43,6 +52,7 @@ def test_special_file_is_rejected_as_a_kubelet_configuration(
     assert not (tmp_path / "d").exists()
 
 
+@needs_unix_files
 def test_shell_pipe_can_be_read() -> None:
     reading, writing = os.pipe()
     os.write(writing, b"text")
@@ -101,6 +111,7 @@ def test_stopped_server_gives_the_same_error_as_in_go() -> None:
     assert to_go_error("Unavailable", "Cancelling all calls", "/tmp/k.sock") == error
 
 
+@needs_unix_sockets
 def test_socket_without_permission_is_not_reported_as_missing(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -144,14 +155,16 @@ def test_cluster_rejects_unreadable_and_invalid_paths(lab: Lab, path: str) -> No
         lab.load(path)
 
 
-def test_oversized_file_or_pipe_is_rejected(
-    lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_oversized_file_is_rejected(lab: Lab, tmp_path: Path) -> None:
     path = tmp_path / "huge.yaml"
     with open(path, "wb") as file:
         file.truncate(console.MAX_FILE_BYTES + 1)
     with pytest.raises(ManifestError, match="File too large: more than 64 MiB"):
         lab.apply(path)
+
+
+@needs_unix_files
+def test_oversized_pipe_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(console, "MAX_FILE_BYTES", 10)
     reading, writing = os.pipe()
     os.write(writing, b"12345678901")
@@ -188,7 +201,7 @@ def test_numa_flag_raises_the_numa_node_limit_unless_the_file_sets_it(
     assert dict(found.topology_manager_policy_options).get("max-allowable-numa-nodes") == option
     file = tmp_path / "kubelet.yaml"
     kind = "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
-    file.write_text(f"{kind}topologyManagerPolicyOptions: {{max-allowable-numa-nodes: '8'}}\n")
+    file.write_text(f"{kind}topologyManagerPolicyOptions: {{max-allowable-numa-nodes: '8'}}\n", "utf-8")
     given = parser.parse_args(["--numa", numa, "--config", str(file)])
     if option is None:
         assert (

@@ -84,7 +84,9 @@ def test_without_a_local_copy_pyodide_is_loaded_from_the_lock_files_address(tmp_
     there = tmp_path / "there"
     there.mkdir()
     micropip = {"version": "1", "file_name": "micropip-1-py3-none-any.whl", "sha256": "12"}
-    (there / "pyodide-lock.json").write_text(json.dumps({"info": {}, "packages": {"micropip": micropip}}))
+    (there / "pyodide-lock.json").write_text(
+        json.dumps({"info": {}, "packages": {"micropip": micropip}}), "utf-8"
+    )
     address = (there / "pyodide-lock.json").as_uri()
     wheel = fetch_lock(address, tmp_path / "static")
     assert wheel.file == (there / "micropip-1-py3-none-any.whl").as_uri()
@@ -100,7 +102,7 @@ def test_address_without_pyodide_suggests_the_pyodide_flag(tmp_path: Path) -> No
 def test_nonempty_output_folder_is_rejected_and_left_alone(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    (tmp_path / "mine").write_text("mine")
+    (tmp_path / "mine").write_text("mine", "utf-8")
     with pytest.raises(SystemExit, match="2"):
         main(["--out", str(tmp_path), "--pyodide", str(tmp_path)])
     assert f"{tmp_path}: the output folder must be new or empty" in capsys.readouterr().err

@@ -11,6 +11,7 @@ import pytest
 from kubedev.tools import notebooks
 from kubedev.tools.slides.command import main
 from kubedev.tools.slides.deck import CodeMode, deck_html
+from tests.support.system import needs_git
 
 HERE = Path(__file__).parent
 PIXEL = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAQAAAC1HAwCAAAAC0lEQVR42mNk+A8AAQUBAScY42YAAAAASUVORK5CYII="
@@ -122,16 +123,17 @@ def test_code_option_selects_which_source_is_shown(code: CodeMode, texts: list[s
     ] == texts
 
 
+@needs_git
 def test_original_lab_comes_from_git_or_the_installed_package(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     labs = tmp_path / "labs"
     labs.mkdir()
-    (labs / "00-a.ipynb").write_text("as it came")
+    (labs / "00-a.ipynb").write_text("as it came", "utf-8")
     git = ["git", "-c", "user.name=a", "-c", "user.email=a@example.com", "-C", str(tmp_path)]
     for command in (["init", "-q"], ["add", "."], ["commit", "-qm", "labs"]):
         subprocess.run([*git, *command], check=True)
-    (labs / "00-a.ipynb").write_text("with answers")
+    (labs / "00-a.ipynb").write_text("with answers", "utf-8")
     monkeypatch.setattr(notebooks, "packaged_labs_dir", lambda: labs)
     monkeypatch.setattr(notebooks, "is_installed", lambda: False)
     assert notebooks.original(labs / "00-a.ipynb") == "as it came"

@@ -39,7 +39,7 @@ def installed(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     site = Path(subprocess.run(where, capture_output=True, text=True, check=True).stdout.strip())
     subprocess.run([python, "-m", "pip", "install", "-q", "--no-deps", wheel], check=True)
     (site / "packages.pth").write_text(
-        sysconfig.get_path("purelib")
+        sysconfig.get_path("purelib"), "utf-8"
     )  # Nested .pth files aren't read, so an editable kubedev stays hidden.
     return environment
 

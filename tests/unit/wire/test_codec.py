@@ -162,8 +162,8 @@ def test_generated_code_is_up_to_date(tmp_path: Path) -> None:
 
     regenerate.regenerate(tmp_path)
     for name in (f"{stem}_pb2.{ending}" for stem in regenerate.NAMES for ending in ("py", "pyi")):
-        made = (tmp_path / "kubedev" / "wire" / "proto" / name).read_text()
-        assert made == Path(regenerate.__file__).with_name(name).read_text()
+        made = (tmp_path / "kubedev" / "wire" / "proto" / name).read_text("utf-8")
+        assert made == Path(regenerate.__file__).with_name(name).read_text("utf-8")
 
 
 def test_pod_resources_proto_matches_kubernetes() -> None:

@@ -13,6 +13,9 @@ import pytest
 
 from kubedev.wire import socket_dir
 from kubedev.wire.socket_dir import SocketDirectoryError, prepare_directory
+from tests.support.system import needs_unix_sockets
+
+pytestmark = needs_unix_sockets
 
 
 @pytest.fixture
@@ -40,17 +43,17 @@ def test_private_directory_has_a_short_path_and_owner_only_access(
     assert short.startswith("/tmp/kubedev-")
 
 
-def test_socket_path_of_107_bytes_is_accepted_and_108_is_rejected(directory: Path) -> None:
+def test_socket_path_at_the_limit_is_accepted_and_a_longer_one_is_rejected(directory: Path) -> None:
     room = socket_dir.MAX_SOCKET_PATH - len(f"{directory}//kubelet.sock")
     prepare_directory(str(directory / ("x" * room)))
-    with pytest.raises(SocketDirectoryError, match=r"107 bytes, but this one has 108.*shorter path"):
+    with pytest.raises(SocketDirectoryError, match=r"(107 bytes.* 108|103 bytes.* 104).*shorter path"):
         prepare_directory(str(directory / ("x" * (room + 1))))
     assert [path.name for path in directory.iterdir()] == ["x" * room]
 
 
 def test_path_length_is_counted_in_bytes(directory: Path) -> None:
     room = socket_dir.MAX_SOCKET_PATH - len(f"{directory}//kubelet.sock")
-    with pytest.raises(SocketDirectoryError, match="107 bytes"):
+    with pytest.raises(SocketDirectoryError, match=r"10[37] bytes"):
         prepare_directory(str(directory / ("é" * room)))
 
 
@@ -81,7 +84,7 @@ def test_running_kubelet_is_left_alone(directory: Path) -> None:
 
 
 def test_only_top_level_sockets_are_removed(directory: Path) -> None:
-    (directory / socket_dir.CHECKPOINT).write_text("{}")
+    (directory / socket_dir.CHECKPOINT).write_text("{}", "utf-8")
     (directory / "below").mkdir()
     listening(directory / "below" / "other.sock").close()
     with listening(directory / "gpu.sock"):

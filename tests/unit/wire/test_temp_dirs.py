@@ -1,7 +1,6 @@
 """A temporary folder belongs to whichever process holds its lock."""
 
 import errno
-import fcntl
 import os
 import shutil
 import socket
@@ -14,6 +13,7 @@ import pytest
 
 from kubedev.wire import temp_dirs
 from kubedev.wire.temp_dirs import create_temp_folder, remove_abandoned_folders, remove_folder
+from tests.support.system import needs_file_locks
 
 # In another PID namespace, a process has an ID that means nothing here, or that is our own.
 OWNER = """
@@ -33,6 +33,7 @@ def abandoned(base):
 
 
 @pytest.mark.parametrize("pid", [0x3FFFFF, os.getpid()], ids=["unused", "ours"])
+@needs_file_locks
 def test_a_folder_stays_until_its_owner_is_killed_whatever_its_process_id(tmp_path, pid):
     command = [sys.executable, "-c", OWNER, tmp_path, str(pid)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as owner:
@@ -46,6 +47,7 @@ def test_a_folder_stays_until_its_owner_is_killed_whatever_its_process_id(tmp_pa
     assert list(tmp_path.iterdir()) == [mine]
 
 
+@needs_file_locks
 def test_other_folders_and_links_are_left_alone(tmp_path):
     for name in ("kubedev-labs", "kubedev-2026-workshop", "kubedev-1f-2e-earlier0"):
         (tmp_path / name).mkdir()
@@ -57,6 +59,7 @@ def test_other_folders_and_links_are_left_alone(tmp_path):
     assert set(tmp_path.rglob("*")) == before
 
 
+@needs_file_locks
 def test_an_abandoned_folder_stays_while_a_socket_in_it_is_served(tmp_path, monkeypatch):
     folder = abandoned(tmp_path)
     monkeypatch.chdir(tmp_path)  # keeps the socket's path short
@@ -69,6 +72,7 @@ def test_an_abandoned_folder_stays_while_a_socket_in_it_is_served(tmp_path, monk
     assert not folder.exists()
 
 
+@needs_file_locks
 def test_a_folder_that_is_swept_before_it_is_locked_is_replaced(tmp_path, monkeypatch):
     lock = temp_dirs._lock
 
@@ -83,6 +87,7 @@ def test_a_folder_that_is_swept_before_it_is_locked_is_replaced(tmp_path, monkey
     assert list(tmp_path.iterdir()) == [folder]
 
 
+@needs_file_locks
 def test_removed_folders_keep_no_descriptors_open(tmp_path):
     remove_abandoned_folders(str(tmp_path))
     before = psutil.Process().num_fds()
@@ -92,7 +97,7 @@ def test_removed_folders_keep_no_descriptors_open(tmp_path):
     assert psutil.Process().num_fds() <= before
 
 
-@pytest.mark.parametrize("system", ["windows", "no locks"])
+@pytest.mark.parametrize("system", ["windows", pytest.param("no locks", marks=needs_file_locks)])
 def test_without_locks_a_process_removes_only_its_own_folders(tmp_path, monkeypatch, system):
     def unsupported(*_):
         raise OSError(errno.ENOLCK, "No locks available")
@@ -104,7 +109,7 @@ def test_without_locks_a_process_removes_only_its_own_folders(tmp_path, monkeypa
             patch.setattr(sys, "platform", "win32")
             patch.setitem(sys.modules, "fcntl", None)
         else:
-            patch.setattr(fcntl, "flock", unsupported)
+            patch.setattr("fcntl.flock", unsupported)
         mine = {Path(create_temp_folder(str(tmp_path))) for _ in range(2)}
         assert set(tmp_path.iterdir()) == {theirs, *mine}
         remove_abandoned_folders(str(tmp_path), include_own=True)

@@ -30,7 +30,7 @@ def lesson(tmp_path):
 
 
 def saved_progress():
-    return json.loads(FILE.read_text())["progress"]
+    return json.loads(FILE.read_text("utf-8"))["progress"]
 
 
 def test_manuals_example_has_no_problems(lesson):
@@ -89,12 +89,12 @@ def test_question_as_text_does_not_depend_on_the_answer():
 
 
 def test_first_answer_counts_and_older_answers_are_kept(lesson):
-    FILE.write_text(json.dumps({"00-old": {"gpus": 4}, "progress": {"00-old": True}}))
+    FILE.write_text(json.dumps({"00-old": {"gpus": 4}, "progress": {"00-old": True}}), "utf-8")
     question = lesson.ask("one-gpu-fails")
     assert "2 GPUs" in question.answer("3 GPUs")
     question.answer("2 GPUs")
     assert saved_progress() == {"00-old": True, "90:ask:one-gpu-fails": False}
-    assert json.loads(FILE.read_text())["00-old"] == {"gpus": 4}
+    assert json.loads(FILE.read_text("utf-8"))["00-old"] == {"gpus": 4}
 
 
 @pytest.mark.parametrize(("label", "offered"), [("3 GPUs", True), ("2 GPUs", False)])

@@ -30,7 +30,7 @@ def lab(tmp_path, monkeypatch):
 
 
 def saved():
-    return json.loads(FILE.read_text())
+    return json.loads(FILE.read_text("utf-8"))
 
 
 def run_cells(*cells, **variables):
@@ -165,7 +165,9 @@ def test_totals_include_untried_work_and_replaced_passes_but_not_going_deeper(la
         "lab.check(allocatable)",
     )
     assert {"0 of 1 predictions made", "0 of 1 exercises solved"} <= set(repr(lab.progress()).splitlines())
-    FILE.write_text(json.dumps({"progress": {"90:missing-gpu-check": True, "90:ask:one-gpu-fails": False}}))
+    FILE.write_text(
+        json.dumps({"progress": {"90:missing-gpu-check": True, "90:ask:one-gpu-fails": False}}), "utf-8"
+    )
     assert {"1 of 1 predictions made", "1 of 1 exercises solved"} <= set(repr(lab.progress()).splitlines())
     assert "finished 1 of" in repr(lab.progress())
 
@@ -186,7 +188,7 @@ def test_a_task_that_was_added_later_is_required_unless_the_lab_was_finished(lab
 def test_the_card_only_recommends_a_lab_whose_prerequisites_were_started():
     course = read_course(Path())
     for lab in course:
-        FILE.write_text(json.dumps({"progress": {task.key: True for task in lab.tasks}}))
+        FILE.write_text(json.dumps({"progress": {task.key: True for task in lab.tasks}}), "utf-8")
         assert set(ProgressCard(lab.number)._next.prerequisites) <= {lab.number}
 
 

@@ -127,7 +127,7 @@ def facts(report: Values) -> Any:
 
 
 def test_bad_input_gives_a_one_line_error(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    (tmp_path / "x").write_text("{")
+    (tmp_path / "x").write_text("{", "utf-8")
     assert main(["anonymize", str(tmp_path / "x")]) == 2
     assert main(["anonymize", str(ROOT / "pyproject.toml")]) == 2
     assert len(capsys.readouterr().err.splitlines()) == 2
@@ -137,7 +137,7 @@ def test_dropped_kinds_and_files_are_reported(tmp_path: Path, capsys: pytest.Cap
     path = dump(
         tmp_path, *acme_objects(), {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}}
     )
-    (tmp_path / "devices.json").write_text('{"pod_resources": []}')
+    (tmp_path / "devices.json").write_text('{"pod_resources": []}', "utf-8")
     assert main(["anonymize", path, str(tmp_path / "devices.json")]) == 0
     errors = capsys.readouterr().err.splitlines()
     assert any("dump.json" in line and "ConfigMap (1)" in line for line in errors)

@@ -40,7 +40,9 @@ def running(version, name="worker", **fields):
 
 def manifest(folder, name="pod.json", **spec):
     containers = [{"name": "main", "image": "app"}]
-    (folder / name).write_text(json.dumps(make("Pod", "new", "v1", spec={"containers": containers, **spec})))
+    (folder / name).write_text(
+        json.dumps(make("Pod", "new", "v1", spec={"containers": containers, **spec})), "utf-8"
+    )
     return str(folder / name)
 
 

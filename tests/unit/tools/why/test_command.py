@@ -58,7 +58,7 @@ def test_bad_arguments_give_a_one_line_error(
     twice = [pod("twice"), pod("twice")]
     twice[0]["metadata"]["namespace"], twice[1]["metadata"]["namespace"] = "a", "b"
     path = dump(tmp_path, node("n"), pod("trainer"), *twice)
-    (tmp_path / "empty.json").write_text("{}")
+    (tmp_path / "empty.json").write_text("{}", "utf-8")
     given = {"DUMP": path, "EMPTY": str(tmp_path / "empty.json")}
     assert main(["why", *(given.get(one, one) for one in arguments)]) == 2
     error = capsys.readouterr().err
@@ -79,7 +79,8 @@ def test_pod_from_a_manifest_gets_defaults_and_its_priority(
     manifest = tmp_path / "pod.yaml"
     manifest.write_text(
         "apiVersion: v1\nkind: Pod\nmetadata: {name: new}\nspec:\n  priorityClassName: urgent\n"
-        "  containers: [{name: c, image: i, resources: {limits: {nvidia.com/gpu: 1}}}]\n"
+        "  containers: [{name: c, image: i, resources: {limits: {nvidia.com/gpu: 1}}}]\n",
+        "utf-8",
     )
     assert main(["why", path, "-f", str(manifest), "--json"]) == 1
     report = json.loads(capsys.readouterr().out)["pods"][0]
@@ -287,7 +288,7 @@ def test_device_holders_come_from_the_pod_resources_file(
             {"name": "c", "devices": [{"resourceName": GPU, "deviceIds": ["GPU-0"]}]}
         ]},
     ]}  # fmt: skip
-    (tmp_path / "list.json").write_text(json.dumps(listed))
+    (tmp_path / "list.json").write_text(json.dumps(listed), "utf-8")
     objects = [node("n", gpu="2"), holder, rejected_pod("TopologyAffinityError", "x", gpu="1")]
     read = read_dump([dump(tmp_path, *objects), str(tmp_path / "list.json")])
     assert [(one.pod, one.devices, one.numa_nodes) for one in read.node_files[0].assignments] == [
@@ -304,11 +305,13 @@ def test_corrupt_checkpoint_and_kubelet_settings_are_reported(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "checkpoint").write_text(
-        '{"Data":{"PodDeviceEntries":null,"RegisteredDevices":{"nvidia.com/gpu":["a"]}},"Checksum":1}'
+        '{"Data":{"PodDeviceEntries":null,"RegisteredDevices":{"nvidia.com/gpu":["a"]}},"Checksum":1}',
+        "utf-8",
     )
     (tmp_path / "kubelet.yaml").write_text(
         "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
-        "topologyManagerPolicy: single-numa-node\n"
+        "topologyManagerPolicy: single-numa-node\n",
+        "utf-8",
     )
     path = dump(tmp_path, node("n", gpu="1"), rejected_pod("TopologyAffinityError", "x", gpu="1"))
     assert main(["why", path, str(tmp_path / "checkpoint"), str(tmp_path / "kubelet.yaml"), "gone"]) == 1

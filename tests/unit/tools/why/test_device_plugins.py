@@ -74,7 +74,7 @@ def waiting(reason, restarts=0, field="containerStatuses", name="main"):
 def why(tmp_path):
     def run(*objects, name="trainer"):
         (tmp_path / "dump.json").write_text(
-            json.dumps({"apiVersion": "v1", "kind": "List", "items": objects})
+            json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}), "utf-8"
         )
         return cluster_from(tmp_path / "dump.json").why(name)
 

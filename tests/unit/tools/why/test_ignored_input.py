@@ -226,7 +226,7 @@ def test_removing_the_host_port_of_a_sidecar_is_suggested(tmp_path):
     "text", ['{"kind": "List", "items": []}', "NAME   READY   STATUS\nweb   0/1   Pending\n", "[3]"]
 )
 def test_errors_suggest_the_complete_dump_command(tmp_path, capsys, command, text):
-    (tmp_path / "input").write_text(text)
+    (tmp_path / "input").write_text(text, "utf-8")
     assert main([command, str(tmp_path / "input")]) == 2
     assert DUMP_COMMAND in capsys.readouterr().err
 
@@ -257,7 +257,9 @@ def test_a_stateful_set_numbers_its_pods_from_the_first_ordinal(run):
 )
 def test_a_newer_setting_of_a_driver_or_claim_is_named(tmp_path, old, new, name, named):
     path = tmp_path / "cluster.yaml"
-    path.write_text(Path(__file__).with_name("private_cluster.yaml").read_text().replace(old, new))
+    path.write_text(
+        Path(__file__).with_name("private_cluster.yaml").read_text("utf-8").replace(old, new), "utf-8"
+    )
     assert named in doubts(cluster_from(str(path)).why(name))
 
 

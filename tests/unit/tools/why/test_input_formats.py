@@ -189,9 +189,9 @@ def test_the_reply_of_a_kubelets_configz_is_its_configuration():
 def test_a_folder_of_dumps_is_read_with_its_subfolders(tmp_path):
     (tmp_path / "default").mkdir()
     dump(tmp_path, *NODES)
-    (tmp_path / "default" / "pods.yml").write_text(as_yaml(PODS))
-    (tmp_path / "default" / "logs.txt").write_text("hello")
-    (tmp_path / "pvc.json").write_text("")
+    (tmp_path / "default" / "pods.yml").write_text(as_yaml(PODS), "utf-8")
+    (tmp_path / "default" / "logs.txt").write_text("hello", "utf-8")
+    (tmp_path / "pvc.json").write_text("", "utf-8")
     found = read_dump([str(tmp_path)])
     assert (len(found.nodes), list(found.pods)) == (1, ["default/trainer"])
     assert "logs.txt" in found.notes[0]
@@ -202,7 +202,7 @@ def test_manifests_come_from_files_lists_patterns_folders_and_standard_input(tmp
     monkeypatch.chdir(tmp_path)
     (tmp_path / "folder" / "deeper").mkdir(parents=True)
     for name in ("a", "b", "c1", "c2", "folder/d", "folder/deeper/e"):
-        (tmp_path / f"{name}.yaml").write_text(yaml.safe_dump(pod(name.rpartition("/")[2])))
+        (tmp_path / f"{name}.yaml").write_text(yaml.safe_dump(pod(name.rpartition("/")[2])), "utf-8")
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(as_json([pod("f")]).encode())))
 
     cluster = read(as_json(NODES))

@@ -12,9 +12,10 @@ from kubedev.tools.dump import live
 from kubedev.tools.dump.kinds import DRA_RESOURCES, DUMP_COMMAND, KINDS
 from kubedev.tools.why import command
 from tests.conftest import ROOT
+from tests.support.system import needs_unix_shell
 from tests.support.why_world import node, pod
 
-pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="the fake kubectl is a shell script")
+pytestmark = needs_unix_shell
 
 SCRIPT = """#!/bin/sh
 cd "${0%/*}"
@@ -34,7 +35,7 @@ class FakeKubectl:
     def __init__(self, folder):
         self.folder = folder
         folder.mkdir()
-        (folder / "kubectl").write_text(SCRIPT)
+        (folder / "kubectl").write_text(SCRIPT, "utf-8")
         (folder / "kubectl").chmod(0o755)
         self.reply("version", json.dumps({"serverVersion": {"gitVersion": "v1.33.5-gke.1200"}}))
         self.serve("get")
@@ -42,18 +43,18 @@ class FakeKubectl:
         self.serve("get pods", pod("web"))
 
     def reply(self, words, text):
-        (self.folder / f"{words}.out").write_text(text)
+        (self.folder / f"{words}.out").write_text(text, "utf-8")
 
     def serve(self, words, *items):
         self.reply(words, json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
 
     def fail(self, words, message):
         (self.folder / f"{words}.out").unlink(missing_ok=True)
-        (self.folder / f"{words}.err").write_text(message)
+        (self.folder / f"{words}.err").write_text(message, "utf-8")
 
     @property
     def calls(self):
-        return [line.split() for line in (self.folder / "calls").read_text().splitlines()]
+        return [line.split() for line in (self.folder / "calls").read_text("utf-8").splitlines()]
 
 
 @pytest.fixture
@@ -168,7 +169,7 @@ def test_a_missing_kubectl_is_reported(kubectl, capsys):
 
 
 def test_a_server_that_never_answers_is_reported(kubectl, capsys, monkeypatch):
-    (kubectl.folder / "kubectl").write_text("#!/bin/sh\nexec /bin/sleep 600\n")
+    (kubectl.folder / "kubectl").write_text("#!/bin/sh\nexec /bin/sleep 600\n", "utf-8")
     monkeypatch.setattr(live, "CONNECT_TIMEOUT", 0.01)
     assert main(["why", "--live", "web"]) == 2
     assert "timed out" in capsys.readouterr().err
@@ -194,7 +195,7 @@ def test_place_puts_new_pods_in_the_contexts_namespace(kubectl, capsys, tmp_path
     kubectl.reply("config", "research")
     spec = {"containers": [{"name": "main", "image": "app"}]}
     manifest = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "new"}, "spec": spec}
-    (tmp_path / "pod.json").write_text(json.dumps(manifest))
+    (tmp_path / "pod.json").write_text(json.dumps(manifest), "utf-8")
     assert main(["place", "--live", "--strict", "--json", "-f", "pod.json"]) == 0
     assert json.loads(capsys.readouterr().out)["placed"] == {"research/new": "worker"}
     kubectl.fail("get limitranges", FORBIDDEN)
@@ -202,7 +203,7 @@ def test_place_puts_new_pods_in_the_contexts_namespace(kubectl, capsys, tmp_path
 
 
 def test_the_kubectl_plugin_implies_live(kubectl, capsys, monkeypatch):
-    scripts = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["scripts"]
+    scripts = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["scripts"]
     module, _, function = scripts["kubectl-why"].partition(":")
     monkeypatch.setattr(command, "setup_streams", lambda: None)  # it would replace pytest's signal handlers
     monkeypatch.setattr(sys, "argv", ["kubectl-why", "web"])
@@ -228,7 +229,7 @@ def test_the_readme_and_the_manual_use_the_same_list_of_kinds():
 
 @pytest.mark.parametrize("kind", ["resourcequotas", "limitranges", "namespaces"])
 def test_a_new_pod_is_uncertain_if_admission_cannot_be_read(kubectl, why, tmp_path, kind):
-    (tmp_path / "new.json").write_text(json.dumps(pod("new")))
+    (tmp_path / "new.json").write_text(json.dumps(pod("new")), "utf-8")
     assert why("-f", "new.json")["certain"]
     kubectl.fail(f"get {kind}", FORBIDDEN)
     assert kind in why("-f", "new.json")["uncertain"][0]
@@ -236,7 +237,7 @@ def test_a_new_pod_is_uncertain_if_admission_cannot_be_read(kubectl, why, tmp_pa
 
 
 def test_a_server_dry_run_schedules_the_pod_that_the_server_returns(kubectl, why, tmp_path):
-    (tmp_path / "new.json").write_text(json.dumps(pod("new")))
+    (tmp_path / "new.json").write_text(json.dumps(pod("new")), "utf-8")
     kubectl.reply("create", json.dumps(pod("new", cpu="9")))
     report = why("-f", "new.json", "--server-dry-run")
     assert (report["pods"][0]["requests"], report["pods"][0]["scheduled"]) == ({"cpu": 9000}, False)

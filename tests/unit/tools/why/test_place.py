@@ -50,7 +50,7 @@ MOST_ALLOCATED: Values = {
 
 @pytest.fixture
 def job(tmp_path: Path) -> str:
-    (tmp_path / "job.yaml").write_text(JOB)
+    (tmp_path / "job.yaml").write_text(JOB, "utf-8")
     return str(tmp_path / "job.yaml")
 
 
@@ -97,7 +97,7 @@ def test_unplaced_pods_show_node_usage_and_preemption_victims(
 
 def test_scoring_strategy_decides_whether_all_pods_fit(tmp_path: Path) -> None:
     nodes = [node("a", gpu="4"), node("b", gpu="4"), node("c", gpu="2")]
-    (tmp_path / "scheduler.json").write_text(json.dumps(MOST_ALLOCATED))
+    (tmp_path / "scheduler.json").write_text(json.dumps(MOST_ALLOCATED), "utf-8")
     sizes = [pod("two", gpu="2"), pod("four", gpu="4"), pod("last", gpu="4")]
     path = dump(tmp_path, *nodes, *sizes)
     plain, packed = cluster_from(path), cluster_from(path, tmp_path / "scheduler.json")

@@ -13,6 +13,7 @@ from kubedev import Cluster
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from tests.conftest import ROOT
 from tests.contract.test_plugin_authors_page import PROJECT, URL
+from tests.support.system import needs_checkout
 
 PAGE = (ROOT / "labs/docs/why.md").read_text("utf-8")
 RECIPE = re.search(r"```sh\n(python3 -m venv .*?)```", PAGE, re.S)[1]
@@ -27,7 +28,7 @@ def test_the_recipe_uses_the_projects_address_and_version_ranges():
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.skipif(not (ROOT / ".git").exists(), reason="the recipe installs from a git repository")
+@needs_checkout
 def test_the_tools_work_after_following_the_recipe(tmp_path):
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
     environment["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
@@ -41,8 +42,8 @@ def test_the_tools_work_after_following_the_recipe(tmp_path):
 
     with Cluster(nodes=70, transport="memory") as cluster:
         cluster.start_plugin(GPU, devices=2, node="gpu-node-7")
-        (tmp_path / "dump.json").write_text(cluster.kubectl("get nodes,pods -A -o json"))
-    (tmp_path / "pod.json").write_text(pod_manifest("trainer", {GPU: 2}))
+        (tmp_path / "dump.json").write_text(cluster.kubectl("get nodes,pods -A -o json"), "utf-8")
+    (tmp_path / "pod.json").write_text(pod_manifest("trainer", {GPU: 2}), "utf-8")
 
     run(RECIPE.replace(URL, f"git+{ROOT.as_uri()}"))
     for command in ("kubedev why --explain", "kubedev place"):
