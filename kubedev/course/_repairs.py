@@ -24,6 +24,11 @@ def is_still_running(cluster: Cluster, name: str) -> bool:
     return pod.phase == "Running" and pod.deletion_timestamp is None and pod.uid == f"default/{name}"
 
 
+def is_on(pod: Pod, node: str) -> bool:
+    """Return whether a pod takes up room on a node. One that the kubelet has rejected only keeps the node's name."""
+    return pod.node_name == node and not is_finished(pod)
+
+
 def is_ready(pod: Pod) -> bool:
     """Return whether all of a pod's containers are up."""
     return any(each.type == "Ready" and each.status == "True" for each in pod.conditions)

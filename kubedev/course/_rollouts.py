@@ -1,6 +1,6 @@
 """Tell the student about a rollout that they started and that can't finish, as often happens on a full node."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -17,8 +17,13 @@ from kubedev.lab import Goal, Scenario
 from kubedev.lab.teaching.result import CheckResult
 
 
-def describe_stuck_rollouts(state: ClusterState, *, except_for: str = "") -> Iterator[str]:
-    """Describe each Deployment whose new pod is Pending or failing while an old pod is still in place."""
+def describe_stuck_rollouts(
+    state: ClusterState, *, except_for: str = "", protected: Collection[str] = ()
+) -> Iterator[str]:
+    """Describe each Deployment whose new pod is Pending or failing while an old pod is still in place.
+
+    The old pods of the `protected` Deployments have to keep running.
+    """
     for workload in state.store.workloads.values():
         replica_sets = sorted(
             replica_sets_of(workload, state), key=lambda each: annotated_number(each, REVISION)
@@ -37,18 +42,19 @@ def describe_stuck_rollouts(state: ClusterState, *, except_for: str = "") -> Ite
             continue
         old = ahead[-1]
         kubectl = "%kubectl" if old.namespace == "default" else f"%kubectl -n {old.namespace}"
-        text = (
+        undo = f"`{kubectl} rollout undo deployment {workload.name} --to-revision={annotated_number(old, REVISION)}`"
+        problem = (
             f"The rollout of `{workload.name}` is stuck, because its old pod stays until the new one is ready, and the "
-            f"new one is {'Pending' if is_pending else 'failing'}. Cancel it with "
-            f"`{kubectl} rollout undo deployment {workload.name} --to-revision={annotated_number(old, REVISION)}`."
+            f"new one is {'Pending' if is_pending else 'failing'}."
         )
-        if is_pending:
+        if workload.name in protected:
+            yield f"{problem} To keep the old pod running, undo your change with {undo}."
+        else:
             # Deleting the old pod isn't enough, because its ReplicaSet makes another, which can get the GPUs first.
-            text += (
-                " If the new pod is only waiting for the old one's GPUs, you can let the rollout finish instead, with "
-                f"`{kubectl} scale replicaset {old.name} --replicas=0`."
+            yield (
+                f"{problem} If your change is right and only the old pod is in the way, run "
+                f"`{kubectl} scale replicaset {old.name} --replicas=0`. If the change was a mistake, run {undo}."
             )
-        yield text
 
 
 class DeploymentScenario(Scenario):

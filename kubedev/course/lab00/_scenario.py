@@ -1,11 +1,13 @@
 """Lab 00's cluster to repair: one node has no plugin, and a pod holds a failed GPU on the other."""
 
+from kubedev.cluster.controllers._workloads.queries import active_pods
 from kubedev.course._gpu_apps import pods_of
 from kubedev.course._gpu_exercises import deploy, hardware_is_unchanged, runs_on_working_gpus
 from kubedev.course._repairs import (
     MANUAL_PLUGIN_HINTS,
     PLUGIN_DAEMON_SET,
     holds_failed_gpu,
+    is_on,
     is_ready,
     plugin_pod_works,
     warn_if_no_gpus,
@@ -28,7 +30,7 @@ def _start() -> Cluster:
 
 
 def _cordon_is_in_the_way(cluster: Cluster) -> bool:
-    elsewhere = any(pod.node_name != "gpu-node-1" for pod in pods_of(cluster, "trainer"))
+    elsewhere = any(pod.node_name != "gpu-node-1" for pod in active_pods(pods_of(cluster, "trainer")))
     return elsewhere and cluster.node("gpu-node-1").unschedulable
 
 
@@ -91,17 +93,12 @@ def stuck_workloads() -> Scenario:
                 "`%kubectl delete pod NAME`, and the Deployment creates a new pod.",
             ),
             *hints_while(
-                lambda cluster: holds_failed_gpu(cluster, "inference"),
-                "`inference` has the failed GPU, because the plugin forgot about the failure when it restarted. "
-                "Only `gpu-node-2` has two working GPUs. Cordon the other node while you replace the pod.",
-            ),
-            *hints_while(
                 _cordon_is_in_the_way,
                 "`gpu-node-1` is cordoned, so a new pod of `trainer` can't go there. Run "
                 "`%kubectl uncordon gpu-node-1`.",
             ),
             *hints_while(
-                lambda cluster: any(pod.node_name == "gpu-node-2" for pod in pods_of(cluster, "trainer")),
+                lambda cluster: any(is_on(pod, "gpu-node-2") for pod in pods_of(cluster, "trainer")),
                 "Only `gpu-node-2` has two working GPUs for `inference`, and `trainer` is using one of them. Delete "
                 "`trainer`'s pod, so that the scheduler places it again.",
             ),

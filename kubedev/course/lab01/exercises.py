@@ -10,7 +10,7 @@ from typing import Any
 
 from kubedev.api.objects import Container, Pod
 from kubedev.api.requests import pod_requests
-from kubedev.course._repairs import latest_pod
+from kubedev.course._repairs import is_on, latest_pod
 from kubedev.course.lab01.pods import container, cpu_pod
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
@@ -256,7 +256,7 @@ def full_node() -> Scenario:
         hints=hints_while(
             _loader_leaves_no_room,
             *hints_while(
-                lambda cluster: cluster.pod("inference").node_name,
+                lambda cluster: is_on(cluster.pod("inference"), "gpu-node-1"),
                 "Why does the scheduler think that the node is full? Compare what is reserved with what is running.",
                 "Run `%kubectl describe node`. How many of the 16 CPUs does `inference` reserve, and for which "
                 "container?",

@@ -3,12 +3,11 @@
 import json
 
 from kubedev.cluster._nvidia.config import LIST_STRATEGIES
-from kubedev.course._gpu_apps import PLUGIN, offers_gpus
+from kubedev.course._gpu_apps import PLUGIN
 from kubedev.course._gpu_exercises import deploy, hardware_is_unchanged, runs_on_working_gpus
 from kubedev.course._repairs import (
     MANUAL_PLUGIN_HINTS,
     PLUGIN_DAEMON_SET,
-    holds_failed_gpu,
     plugin_pod_works,
     pod_template,
     warn_if_no_gpus,
@@ -39,23 +38,6 @@ def _start() -> Cluster:
 def _has_invalid_setting(cluster: Cluster) -> bool:
     value = dict(pod_template(cluster, PLUGIN).containers[0].envs).get("DEVICE_LIST_STRATEGY")
     return value is not None and any(each.strip() not in LIST_STRATEGIES for each in value.split(","))
-
-
-def _explain(cluster: Cluster) -> str:
-    causes = (
-        "On `gpu-node-1`, an update with an invalid setting made the plugin crash, so its stream ended. Its GPUs "
-        "were fine. On `gpu-node-2`, the plugin was fine, and its log showed an Xid error from the driver for each "
-        "GPU. That node needs someone to look at its hardware."
-    )
-    if "gpu-node-2" in cluster.state.store.nodes and offers_gpus(cluster, "gpu-node-2"):
-        return (
-            f"{causes}\n\nYour fix also restarted the plugin on `gpu-node-2`. It has forgotten the errors and "
-            "offers the failed GPUs again, so that node has to be cordoned until they are repaired."
-        )
-    return (
-        f"{causes}\n\nWaiting would also have told the two apart, because only `gpu-node-1` would have lost its "
-        "capacity after five minutes."
-    )
 
 
 def same_symptom() -> Scenario:
@@ -91,11 +73,6 @@ def same_symptom() -> Scenario:
                     "`%kubectl -n kube-system rollout undo ds nvidia-device-plugin`.",
                 ),
             ),
-            *hints_while(
-                lambda cluster: holds_failed_gpu(cluster, "inference"),
-                "`inference` has the failed GPUs of `gpu-node-2`, because the plugin there forgot about the errors "
-                "when it restarted. Run `%kubectl cordon gpu-node-2`, and then delete the pod.",
-            ),
         ],
         solution=solution,
         mistakes=[
@@ -103,5 +80,11 @@ def same_symptom() -> Scenario:
             lambda broken: broken.kubectl("-n kube-system delete pods --all"),
             lambda broken: broken.restart_kubelet("gpu-node-1"),
         ],
-        after_pass=lambda cluster: _explain(cluster) + warn_if_no_gpus(cluster, "gpu-node-1"),
+        after_pass=lambda cluster: (
+            "On `gpu-node-1`, an update with an invalid setting made the plugin crash, so its stream ended. Its GPUs "
+            "were fine. On `gpu-node-2`, the plugin was fine, and its log showed an Xid error from the driver for each "
+            "GPU. That node needs someone to look at its hardware.\n\nWaiting would also have told the two apart, "
+            "because only `gpu-node-1` would have lost its capacity after five minutes."
+            + warn_if_no_gpus(cluster, "gpu-node-1")
+        ),
     )

@@ -5,8 +5,9 @@ from random import Random
 from typing import Any
 
 from kubedev.api.requests import Resource, compute_pod_resource_request
+from kubedev.cluster.controllers._workloads.queries import active_pods
 from kubedev.core.fits import fits as scheduler_fits
-from kubedev.course._repairs import keeps_running
+from kubedev.course._repairs import is_on, keeps_running
 from kubedev.course.lab09.clusters import (
     BUSY_PODS,
     TRAINER,
@@ -195,8 +196,7 @@ def _count_missing_dev_pods(cluster: Cluster) -> int:
 
 
 def _load_test_is_in_the_way(cluster: Cluster) -> bool:
-    pods = cluster.state.store.pods_on("gpu-node-3")
-    return any(pod.name == "load-test" and pod.deletion_timestamp is None for pod in pods)
+    return any(pod.name == "load-test" for pod in active_pods(cluster.state.store.pods_on("gpu-node-3")))
 
 
 def _find_wasted_deletion(cluster: Cluster) -> str:
@@ -258,7 +258,7 @@ def stuck_trainer() -> Scenario:
         ],
         dead_end=_find_wasted_deletion,
         hints=hints_until(
-            lambda cluster: cluster.pod("trainer").node_name == "gpu-node-3",
+            lambda cluster: is_on(cluster.pod("trainer"), "gpu-node-3"),
             *hints_while(
                 lambda cluster: not cluster.pod("trainer").node_name,
                 "Why did the scheduler rule out each node? Start with `%kubectl events --for pod/trainer`.",

@@ -6,7 +6,7 @@ To "pack" a resource is to prefer the nodes on which it is already most heavily 
 from collections.abc import Callable, Mapping
 from random import Random
 
-from kubedev.course._repairs import keeps_running
+from kubedev.course._repairs import is_on, keeps_running
 from kubedev.course.gpu_jobs import (
     Layout,
     PodSketch,
@@ -159,7 +159,7 @@ def _second_node_is_closed(cluster: Cluster) -> bool:
 
 
 def _notebook_is_in_the_way(cluster: Cluster) -> bool:
-    return cluster.pod("notebook").node_name == "gpu-node-1" and not cluster.pod("trainer").node_name
+    return is_on(cluster.pod("notebook"), "gpu-node-1") and cluster.pod("trainer").phase != "Running"
 
 
 def _explain_packing(cluster: Cluster) -> str:

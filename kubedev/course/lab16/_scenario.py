@@ -118,7 +118,9 @@ def repartitioned_node() -> Scenario:
             *MANUAL_PLUGIN_HINTS,
             *hints_until(
                 _has_original_layout,
-                "You changed the node's MIG layout. The original one, `all-balanced`, has instances for all five pods.",
+                "You changed the node's MIG layout. The original one, `all-balanced`, has instances for all five pods. "
+                "The layout can't change back while a pod holds a GPU, so scale the Deployments to 0, restore the "
+                "label, and then scale them up again.",
             ),
             *hints_until(
                 _offers_instances,

@@ -14,6 +14,7 @@ from kubedev.course._repairs import (
     MANUAL_PLUGIN_HINTS,
     PLUGIN_DAEMON_SET,
     has_nvidia_runtime,
+    is_on,
     plugin_pod_works,
     pod_template,
     tolerates_taint,
@@ -51,7 +52,7 @@ def _trainer_works(cluster: Cluster) -> bool:
 
 def _has_plugin_pod(cluster: Cluster) -> bool:
     pods = cluster.state.store.pods.values()
-    return any(pod.node_name == _NEW_NODE and pod.labels.get("app") == PLUGIN for pod in pods)
+    return any(is_on(pod, _NEW_NODE) and pod.labels.get("app") == PLUGIN for pod in pods)
 
 
 def _is_reserved(cluster: Cluster) -> bool:
@@ -62,7 +63,8 @@ def _is_reserved(cluster: Cluster) -> bool:
 
 
 def _has_intruder(cluster: Cluster) -> bool:
-    return not all(tolerates_taint(pod, _TAINT) for pod in cluster.state.store.pods_on(_NEW_NODE))
+    pods = cluster.state.store.pods.values()
+    return any(is_on(pod, _NEW_NODE) and not tolerates_taint(pod, _TAINT) for pod in pods)
 
 
 def new_node() -> Scenario:

@@ -11,6 +11,7 @@ from kubedev.course._repairs import (
     has_nvidia_runtime,
     holds_failed_gpu,
     holds_idle_gpus,
+    is_on,
     is_ready,
     pod_template,
     tolerates_taint,
@@ -104,7 +105,7 @@ def _move(site: Site) -> str:
 
 def _has_pod_on(cluster: Cluster, app: App, node: str) -> bool:
     """Return whether one of an app's pods is on a node. With "", return whether one is waiting for a node."""
-    return any(pod.node_name == node for pod in pods_of(cluster, app.name))
+    return any(is_on(pod, node) for pod in pods_of(cluster, app.name))
 
 
 def _is_ready(cluster: Cluster, app: App) -> bool:
@@ -172,15 +173,14 @@ def failed_gpu(site: Site) -> Fault:
         title=f"A GPU failed while `{app.name}` was using it",
         explanation="The plugin marked the GPU unhealthy, but that only keeps new pods away from it. A container "
         "that restarts keeps its devices, so it crashed on the same GPU each time. A new pod gets a new allocation. "
-        "The GPU itself is still broken, and NVIDIA's plugin forgets that when it restarts, so it would offer the GPU "
-        f"again. Run `kubectl cordon {node}` until the hardware has been repaired.",
+        "The GPU itself is still broken. Unlike our simulated plugin, NVIDIA's real one forgets that when it restarts, "
+        f"and can offer the GPU again. So on a real cluster, run `kubectl cordon {node}` until the GPU is repaired.",
         hints=(
             _WHAT_IT_SAID,
             f"Run `logs deployment/{app.name}`. Then compare capacity with allocatable in `describe node` for the "
             "pod's node, and read the log of the plugin there.",
             f"One of the pod's GPUs on {node} has failed, and the container gets the same GPU at every restart. "
-            "Delete the pod, so that its replacement gets healthy ones. A plugin that has restarted offers the failed "
-            "GPU again, so in that case, cordon the node first.",
+            "Delete the pod, so that its replacement gets healthy ones.",
         ),
         is_there=lambda cluster: holds_failed_gpu(cluster, app.name),
         clues=[

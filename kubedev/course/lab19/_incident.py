@@ -7,7 +7,7 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from kubedev.cluster.state import ClusterState
-from kubedev.course._gpu_apps import PLUGIN
+from kubedev.course._gpu_apps import PLUGIN, pods_of
 from kubedev.course._repairs import PLUGIN_DAEMON_SET
 from kubedev.course._rollouts import DeploymentScenario, describe_stuck_rollouts
 from kubedev.course.lab19 import _faults as faults
@@ -108,7 +108,10 @@ class _IncidentScenario(DeploymentScenario):
     def _find_stuck_rollouts(self, cluster: Any) -> Iterator[str]:
         is_the_fault = any(fault.cause == "rollout" for fault in self.incident.faults)
         target = self.incident.site.target.name
-        return describe_stuck_rollouts(cluster.state, except_for=target if is_the_fault else "")
+        protected = self.incident.find_protected(cluster)
+        return describe_stuck_rollouts(
+            cluster.state, except_for=target if is_the_fault else "", protected=protected
+        )
 
     def _find_hints(self, cluster: Any, unmet: Sequence[Goal]) -> list[str]:
         site = self.incident.site
@@ -195,6 +198,18 @@ class Incident:
         site = self.site
         exempt = [app for app in (*site.targets, *site.flexible, *site.old_jobs) if app not in protected]
         return promises.disturbed(cluster, self._shifts[cluster].start, exempt)
+
+    def find_protected(self, cluster: Cluster) -> set[str]:
+        """Name the workloads that a hint must not offer to stop. The ticket allows only one move."""
+        site = self.site
+        allowed = [*site.targets, site.tool]
+        if not self._find_stopped(cluster, site.decoy):
+            allowed.append(site.movable)
+        is_moving = len(pods_of(cluster, site.movable.name)) > 1
+        if not (self._needs_a_move or is_moving or self._find_stopped(cluster, site.movable)):
+            allowed.append(site.decoy)
+        at_start = self._shifts[cluster].start.store.workloads.values()
+        return {each.name for each in at_start} - {app.name for app in allowed}
 
     def _find_disturbance(self, cluster: Cluster) -> str:
         if problem := self._find_stopped(cluster):

@@ -9,7 +9,7 @@ from kubedev.cluster import events as e
 from kubedev.cluster._nvidia.runtime import VARIABLE, is_plugin_image
 from kubedev.cluster.controllers._workloads.queries import active_pods, pods_of_workload
 from kubedev.cluster.state import ClusterState
-from kubedev.course._repairs import JobRecord, is_ready
+from kubedev.course._repairs import JobRecord, is_on, is_ready
 from kubedev.course.lab19._site import App
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster
@@ -131,7 +131,7 @@ def displaced(cluster: Cluster, start: ClusterState, apps: Iterable[App]) -> str
     """Check that each of the apps has a pod on the node where it ran at the start."""
     for app in apps:
         node = _find(start, app)[1][0].node_name
-        if all(pod.node_name != node for pod in _find(cluster.state, app)[1]):
+        if not any(is_on(pod, node) for pod in _find(cluster.state, app)[1]):
             return (
                 f"`{app.name}` has lost its place on {node}, which can leave too few GPUs where they are needed. "
                 "If the ticket's workload doesn't fit after your repair, move it back or start over."
@@ -267,7 +267,7 @@ def broken_rules(cluster: Cluster, start: ClusterState, step: int) -> Iterator[s
         if _model(node.labels) != _model(state.store.nodes.get(name, node).labels):
             yield f"The labels of {name} don't name its real GPU model."
         for pod in state.store.pods_on(name):
-            if _model(pod.node_selector or {}) not in ("", _model(node.labels)):
+            if pod.phase != "Failed" and _model(pod.node_selector or {}) not in ("", _model(node.labels)):
                 yield f"The pod `{pod.name}` only got onto {name} because of a false label, so it has to be deleted."
     for pod in state.store.pods.values():
         if pod.uid in start.store.pods or _is_plugin(pod) or pod.phase == "Failed":

@@ -107,6 +107,59 @@ def test_a_stuck_rollout_is_named_on_a_pass(way_out):
         assert "Pending" not in cluster.kubectl("get pods")
 
 
+def test_the_first_way_out_keeps_a_right_fix_whose_pod_is_pending():
+    cluster, grade = start("03", "same-symptom")
+    with cluster:
+        cluster.kubectl(f"set resources deployment inference --limits={GPU}=1")
+        cluster.kubectl(f"rollout undo {PLUGIN}")
+        cluster.kubectl(f"set resources deployment inference --limits={GPU}=2")
+        cluster.kubectl(commands_in(grade(cluster).hints[0])[0])
+        assert grade(cluster).passed
+
+
+def test_the_first_way_out_keeps_a_right_fix_whose_pod_is_failing():
+    cluster, grade = start("19", "incident-4")
+    with cluster:
+        patch_pods("deployment thumbnails", nodeSelector={"kubernetes.io/hostname": "gpu-node-3"})(cluster)
+        cluster.kubectl(f"set resources deployment thumbnails --limits={GPU}=1")
+        cluster.kubectl(commands_in(" ".join(grade(cluster).hints))[0])
+        assert grade(cluster).passed
+
+
+@pytest.mark.parametrize("number", [1, 12])
+def test_the_advice_about_other_workloads_never_breaks_the_tickets_rules(number):
+    scenario = load_lesson("19").scenarios[f"incident-{number}"]()
+    site = scenario.incident.site
+    residents = (app for apps in site.residents.values() for app in apps)
+    bystander = next(app for app in residents if app.kind == "Deployment" and app not in site.flexible)
+    with scenario.start() as cluster:
+        cluster.kubectl(f"cordon {' '.join(site.nodes)}")
+        for app in (bystander, site.decoy, site.movable):
+            cluster.kubectl(f"-n {app.namespace} rollout restart deployment {app.name}")
+        for hint in scenario.grade(cluster, []).hints[:4]:
+            for command in commands_in(hint)[:1]:
+                cluster.kubectl(command)
+        cluster.kubectl(f"uncordon {' '.join(site.nodes)}")
+        scenario.solution(cluster)
+        assert scenario.grade(cluster, []).passed
+
+
+@pytest.mark.parametrize(
+    ("number", "name", "spec"),
+    [
+        ("17", "new-node", {"nodeName": "gpu-node-2", "nodeSelector": {"zone": "none"}}),
+        ("19", "incident-6", {"nodeName": "gpu-node-3", "nodeSelector": {f"{GPU}.product": "T4"}}),
+    ],
+)
+def test_a_pod_that_the_kubelet_rejected_changes_nothing_on_the_card(number, name, spec):
+    cluster, grade = start(number, name)
+    with cluster:
+        before = grade(cluster)
+        replace_pod("stray", limits("main", {}), **spec)(cluster)
+        assert cluster.pod("stray").phase == "Failed"
+        assert (grade(cluster).goals, grade(cluster).hints) == (before.goals, before.hints)
+
+
 def test_the_incident_about_a_stuck_rollout_is_not_given_away():
     cluster, grade = start("19", "incident-3")
     with cluster:
