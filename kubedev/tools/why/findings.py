@@ -6,10 +6,12 @@ view of that cluster, and `groups` has the nodes that can't run the pod, grouped
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import product
 from typing import Any
 
 from kubedev.api.field_reader import Fields
 from kubedev.api.matching.node_selector import required_node_affinity
+from kubedev.api.names import PODS
 from kubedev.api.objects import Node, Pod
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.scheduler.cache.snapshot import priority_of
@@ -38,7 +40,7 @@ from kubedev.tools.why.remedies.rolling_update import blocking_old_pod, deployme
 from kubedev.tools.why.remedies.safety import kubectl_command
 from kubedev.tools.why.remedies.search import preemption_of
 from kubedev.tools.why.unmodeled_input import KUEUE_LABEL
-from kubedev.tools.why.wording import abbreviate
+from kubedev.tools.why.wording import abbreviate, describe_deadline
 
 __all__ = ["Finding", "explain_stuck_pod", "find_underlying_causes"]
 
@@ -79,8 +81,9 @@ def find_underlying_causes(
     yield from detect_preemption_in_progress(view, decision)
     yield from detect_rolling_update(view, decision.pod)
     yield from detect_partly_started_jobs(view, decision.pod, groups)
-    yield from detect_scattered_devices(view, groups)
-    yield from detect_sibling_resources(view, groups)
+    yield from detect_kept_room(view, decision.pod, groups)
+    yield from detect_scattered_devices(view, decision.pod, groups)
+    yield from detect_sibling_resources(view, decision.pod, groups)
     yield from detect_other_gpus(view, groups)
 
 
@@ -234,12 +237,41 @@ def detect_partly_started_jobs(view: SchedulerView, pod: Pod, groups: Sequence[G
         yield Finding("partly started job", lines)
 
 
-def detect_scattered_devices(view: SchedulerView, groups: Sequence[Group]) -> Iterator[Finding]:
+def _kept_for_others(view: SchedulerView, pod: Pod, node: str, resource: str) -> dict[str, int]:
+    """Return how much of a node's resource is kept from this pod for each nominated pod. Go: `addNominatedPods`."""
+    return {
+        key_of(other): 1 if resource == PODS else compute_pod_resource_request(other).get(resource)
+        for other in view.state.queue.nominator.pods_for_node(node)
+        if other.uid != pod.uid and priority_of(other) >= priority_of(pod)
+    }
+
+
+def detect_kept_room(view: SchedulerView, pod: Pod, groups: Sequence[Group]) -> Iterator[Finding]:
+    """Recognize that the scheduler is keeping a resource that the pod needs for a pod that has preempted others."""
+    kept: set[str] = set()
+    for group in groups:
+        short = [cause.resource for cause in group.causes if cause.kind in ("in use", "unhealthy")]
+        for node, resource in product(group.nodes, short):
+            amounts = _kept_for_others(view, pod, node, resource)
+            kept.update(f"{other} on {node}" for other in amounts if amounts[other])
+    if kept:
+        lines = (
+            f"The scheduler is keeping room for {abbreviate(sorted(kept), 4)}.",
+            "A waiting pod that is nominated for a node counts as being there, unless your pod has a higher priority.",
+        )
+        yield Finding("nominated pod", lines)
+
+
+def detect_scattered_devices(view: SchedulerView, pod: Pod, groups: Sequence[Group]) -> Iterator[Finding]:
     """Recognize that the nodes have enough free devices in total, but none has enough by itself."""
     short = {one.resource_name: one.requested for group in groups for one in group.shortages}
     for name, requested in short.items():
         usable = {node for group in groups if Cause(name, "in use") in group.causes for node in group.nodes}
-        free = {node: count for node, count in free_by_node(view, name).items() if node in usable}
+        free = {
+            node: left
+            for node, count in free_by_node(view, name).items()
+            if node in usable and (left := count - sum(_kept_for_others(view, pod, node, name).values())) > 0
+        }
         if "/" in name and sum(free.values()) >= requested:
             where = abbreviate([f"{count} on {node}" for node, count in free.items()], 4)
             line = (
@@ -262,7 +294,7 @@ def detect_preemption_in_progress(view: SchedulerView, decision: Decision) -> It
     if not victims:
         return
     if fits_without(view, pod, victims):
-        outlook = "The pod will fit once they are gone. If that takes long, check their grace periods and finalizers."
+        outlook = "The pod will fit once they are gone."
     elif preemption.not_eligible:
         outlook = "Even when they are gone, the pod won't fit yet, so the scheduler will have to try again."
     else:
@@ -271,6 +303,7 @@ def detect_preemption_in_progress(view: SchedulerView, decision: Decision) -> It
         f"Preemption is in progress, and the scheduler has nominated node {info.name} for this pod.",
         f"These lower-priority pods are still terminating there: {abbreviate(list(map(key_of, victims)), 8)}.",
         outlook,
+        describe_deadline(victims),
     )
     yield Finding("preemption in progress", lines)
 
@@ -286,7 +319,7 @@ def detect_rolling_update(view: SchedulerView, pod: Pod) -> Iterator[Finding]:
         yield Finding("rolling update", lines)
 
 
-def detect_sibling_resources(view: SchedulerView, groups: Sequence[Group]) -> Iterator[Finding]:
+def detect_sibling_resources(view: SchedulerView, pod: Pod, groups: Sequence[Group]) -> Iterator[Finding]:
     """Recognize free devices that are advertised under a related name, such as `nvidia.com/gpu.shared`."""
     for name in sorted(
         {cause.resource for group in groups for cause in group.causes if "/" in cause.resource}
@@ -294,6 +327,7 @@ def detect_sibling_resources(view: SchedulerView, groups: Sequence[Group]) -> It
         lines = [
             f"{other} ({describe_sibling(other, view)}): {sum(free.values())} free on {abbreviate(list(free), 4)}"
             for other, free in free_siblings(view, name).items()
+            if not compute_pod_resource_request(pod).get(other)
         ]
         if lines:
             heading = f"The pod requests {name}, so it can't use these related resources, which have different names:"

@@ -31,17 +31,19 @@ class Reason:
 ALLOCATE_LAB, NUMA_LAB, FITS_LAB = "04-allocate", "06-numa-merge", "09-fits"
 PREEMPTION_LAB, PRESSURE_LAB, CPU_LAB = "11-queue-and-preemption", "12-pressure", "13-cpus-are-not-devices"
 SHUTDOWN = Reason(
-    "The pod was stopped because its node shut down.", "Find out when and why the node shut down."
+    "The pod was stopped or rejected because its node was shutting down.",
+    "Find out when and why the node shut down.",
 )
 REASONS: Mapping[str, Reason] = {
     "UnexpectedAdmissionError": Reason(
-        "The scheduler counted the pod's resources as free, but the kubelet couldn't allocate them.",
-        "Check that the node's device plugin is registered, and see which devices it reports as healthy.",
+        "The kubelet couldn't allocate the pod's resources.",
+        "If the error is about a device, check that its plugin is registered and which devices it reports as healthy. "
+        "Otherwise, read the kubelet's log.",
         ALLOCATE_LAB,
     ),
     "TopologyAffinityError": Reason(
-        "The free devices, CPUs and memory aren't on NUMA nodes that the Topology Manager's policy accepts. "
-        "The scheduler couldn't foresee this, because it doesn't know about NUMA nodes.",
+        "The kubelet didn't find enough free devices, CPUs or memory on NUMA nodes that the Topology Manager's policy "
+        "accepts. The scheduler doesn't know about NUMA nodes.",
         "Check topologyManagerPolicy, and run `kubedev devices` on the node to see what is in use on each NUMA node.",
         NUMA_LAB,
     ),
@@ -52,14 +54,14 @@ REASONS: Mapping[str, Reason] = {
         CPU_LAB,
     ),
     "OutOf": Reason(
-        "The kubelet checked the pod's requests again and found that they didn't fit. Either another pod arrived "
-        "first, or the node's allocatable amount dropped after the pod was scheduled.",
+        "The kubelet checked the pod's requests and found that they didn't fit. For example, another pod arrived "
+        "first, the node's allocatable amount dropped, or the pod bypassed the scheduler.",
         "Check whether allocatable changed, and look for pods that bypass the scheduler, such as static pods.",
         FITS_LAB,
     ),
     "NodeAffinity": Reason(
-        "The node's labels didn't match the pod's nodeSelector or node affinity. Either the labels changed "
-        "after the pod was scheduled, or the pod bypassed the scheduler.",
+        "The node's labels didn't match the pod's nodeSelector or node affinity. For example, the labels changed, "
+        "the pod bypassed the scheduler, or a kubelet that had just restarted didn't have the current labels yet.",
         "Check the node's labels.",
         FITS_LAB,
     ),
@@ -95,20 +97,42 @@ REASONS: Mapping[str, Reason] = {
         PREEMPTION_LAB,
     ),
     "Evicted": Reason(
-        "The kubelet evicted the pod because a resource ran low. The message above says which one.",
-        "Check the node's conditions, and whether the pod's containers use more than they request.",
+        "The kubelet evicted or rejected the pod, because the node was low on a resource or the pod exceeded a "
+        "storage limit. The message above says which.",
+        "Check the node's conditions, and compare the pod's usage with its requests and limits.",
         PRESSURE_LAB,
     ),
     "NodeShutdown": SHUTDOWN,
     "Terminated": SHUTDOWN,
 }
 """The explanation for each `status.reason`. The entry "OutOf" covers `OutOfcpu`, `OutOfmemory`, and so on."""
+_CPU_ERROR = Reason(
+    "The CPU Manager couldn't find enough exclusive CPUs for the pod.",
+    "Check the kubelet's reserved CPUs, and the assignments in the node's cpu_manager_state file.",
+    CPU_LAB,
+)
+_OTHER_ERRORS = {
+    "not enough cpus available": _CPU_ERROR,
+    "failed to allocate cpus": _CPU_ERROR,
+    "[memorymanager]": Reason(
+        "The Memory Manager couldn't reserve the pod's memory or huge pages on suitable NUMA nodes.",
+        "Check the kubelet's reservedMemory, and the assignments in the node's memory_manager_state file.",
+        NUMA_LAB,
+    ),
+    "recover from admission failure": Reason(
+        "This critical pod didn't fit, and the kubelet couldn't make room by evicting other pods.",
+        "Compare the pod's requests with the node's allocatable resources.",
+        PRESSURE_LAB,
+    ),
+}
+"""The causes of an UnexpectedAdmissionError other than the device manager. Each key is a phrase in the message."""
 DEVICE_ERROR_EXPLANATIONS: Mapping[str, str] = {
-    "cannot allocate unregistered device": "No device plugin had registered the resource since the kubelet started.",
-    "no healthy devices present": "The device plugin reported no healthy devices.",
-    "previously allocated devices are no longer healthy": "Devices already assigned to the container became unhealthy.",
-    "requested number of devices unavailable": "The container requested more devices than were healthy and free.",
     "rpc error": "The device plugin returned an error or couldn't be reached.",
+    "cannot allocate unregistered device": "The kubelet had no list of these devices from a plugin.",
+    "no healthy devices present": "The kubelet knew of no healthy devices. That happens after a reboot or a kubelet "
+    "restart until the plugin has registered, and also if the plugin has disconnected or lists no healthy devices.",
+    "previously allocated devices are no longer healthy": "The container's devices were unhealthy or no longer listed.",
+    "requested number of devices unavailable": "The container requested more devices than were healthy and free.",
 }
 """Plain-language explanations of the kubelet's device errors. Each key is a phrase in the error message."""
 
@@ -170,6 +194,8 @@ def explain_rejection(dump: Dump, view: SchedulerView, pod: Pod) -> Rejection:
     reason = REASONS.get(pod.reason) or (REASONS["OutOf"] if pod.reason.startswith("OutOf") else None)
     if reason is None:
         reason = Reason("kubedev doesn't recognize this reason.", "Check the containers' statuses and logs.")
+    if pod.reason == "UnexpectedAdmissionError" and "rpc error" not in pod.message:
+        reason = next((other for phrase, other in _OTHER_ERRORS.items() if phrase in pod.message), reason)
     detail = next(
         (explanation for phrase, explanation in DEVICE_ERROR_EXPLANATIONS.items() if phrase in pod.message),
         "",

@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kubedev.api._words import format_count
+from kubedev.api.objects import Pod
 from kubedev.api.selectors import Taint
 from kubedev.core.node_info import HostPort
 
@@ -81,6 +82,17 @@ def describe_eviction(eviction: Mapping[str, Any], priority: int) -> str:
         f"{victim['pod']} (priority {victim['priority']} < {priority})" for victim in eviction["evicts"]
     ]
     return f"{abbreviate(victims, 8)} from {eviction['node']}"
+
+
+def describe_deadline(pods: Sequence[Pod]) -> str:
+    """Say when some terminating pods should be gone. A deletion timestamp includes the grace period."""
+    from kubedev.kubectl.objects.values import timestamp  # kubectl is slow to import
+
+    first = min(pods, key=lambda pod: pod.deletion_timestamp or 0)
+    return (
+        f"The deadline for {first.name} to exit is {timestamp(first.deletion_timestamp)}. If that is long past, "
+        f"waiting may not help, so check the kubelet and the container runtime on {first.node_name}."
+    )
 
 
 def format_port(port: HostPort) -> str:

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from kubedev.api.matching.node_selector import required_node_affinity
 from kubedev.api.objects import Node, Pod
+from kubedev.api.requests import Resource, compute_pod_resource_request
 from kubedev.scheduler.event_handlers import FINISHED_PHASES
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump
@@ -81,10 +82,10 @@ def diagnose_plugin(dump: Dump, pod: Pod, resource: str, nodes: Sequence[Node]) 
     if not plugins:
         is_relevant = any(node.name in expected and not offers(node, resource) for node in nodes)
         return PluginReport(list(_describe_absence(dump, resource)) if is_relevant else [])
-    affinity = required_node_affinity(pod)
+    affinity, requests = required_node_affinity(pod), compute_pod_resource_request(pod)
     groups: dict[tuple[Plugin, str, str], tuple[Diagnosis, list[str]]] = {}
     for node in nodes:
-        found = _diagnose_node(dump, plugins, node, resource, node.name in expected)
+        found = _diagnose_node(dump, plugins, node, resource, requests, node.name in expected)
         if found is None:
             continue
         if not evidence[node.name]:
@@ -98,7 +99,9 @@ def diagnose_plugin(dump: Dump, pod: Pod, resource: str, nodes: Sequence[Node]) 
             found = found._replace(
                 doubt=f"The node has {signs}, so look into that before you change the plugin."
             )
-        elif found.is_broken and not found.is_failing and (names := _find_new_names(node, resource)):
+        elif (
+            found.is_broken and not found.is_failing and (names := _find_new_names(node, resource, requests))
+        ):
             found = found._replace(doubt=f"The node offers {names[0]}, so its devices may have moved there.")
         groups.setdefault((found.plugin, found.problem, found.doubt), (found, []))[1].append(node.name)
     if not groups:
@@ -120,10 +123,11 @@ def diagnose_plugin(dump: Dump, pod: Pod, resource: str, nodes: Sequence[Node]) 
     return PluginReport(lines, first.is_broken, not is_sure, first.is_failing)
 
 
-def _find_new_names(node: Node, resource: str) -> list[str]:
+def _find_new_names(node: Node, resource: str, requests: Resource) -> list[str]:
     """Return the accelerators that a node offers, if it seems to have just lost this resource."""
     has_lost = is_accelerator(resource) and count_unhealthy(resource, node)
-    return [name for name in node.allocatable if has_lost and is_accelerator(name) and offers(node, name)]
+    others = [name for name in node.allocatable if not requests.get(name)]
+    return [name for name in others if has_lost and is_accelerator(name) and offers(node, name)]
 
 
 def _rank(found: Diagnosis) -> tuple[bool, ...]:
@@ -153,10 +157,10 @@ def _describe_absence(dump: Dump, resource: str) -> Iterator[str]:
 
 
 def _diagnose_node(
-    dump: Dump, plugins: Sequence[Plugin], node: Node, resource: str, is_expected: bool
+    dump: Dump, plugins: Sequence[Plugin], node: Node, resource: str, requests: Resource, is_expected: bool
 ) -> Diagnosis | None:
     """Diagnose the plugin that is most likely at fault. If the node isn't expected to have one, it must be failing."""
-    present = [_diagnose_pod(dump, one, node, resource) for one in plugins if node.name in one.pods]
+    present = [_diagnose_pod(dump, one, node, resource, requests) for one in plugins if node.name in one.pods]
     if offers(node, resource) or offered_instead(node, resource):  # So the right plugin is working.
         found = min(present, key=lambda one: one.is_failing, default=None)
         return found and found._replace(is_broken=False)
@@ -174,7 +178,7 @@ def _newest_active(pod: Pod) -> tuple[bool, float]:
     return pod.phase not in FINISHED_PHASES and pod.deletion_timestamp is None, pod.creation_timestamp or 0
 
 
-def _diagnose_pod(dump: Dump, plugin: Plugin, node: Node, resource: str) -> Diagnosis:
+def _diagnose_pod(dump: Dump, plugin: Plugin, node: Node, resource: str, requests: Resource) -> Diagnosis:
     pod = max(
         plugin.pods[node.name], key=_newest_active
     )  # The others are from before an update or an eviction.
@@ -184,12 +188,14 @@ def _diagnose_pod(dump: Dump, plugin: Plugin, node: Node, resource: str) -> Diag
     is_broken = False
     if count_unhealthy(resource, node) and offers(node, resource):
         problem = "The plugin is running, and reports unhealthy devices."
-    elif others := offered_instead(node, resource):
+    elif others := [name for name in offered_instead(node, resource) if not requests.get(name)]:
         problem = f"The plugin is running, but the node offers {', '.join(others)} instead."
         if count_unhealthy(resource, node):
             problem += (
                 " If the devices have just moved there, the old name keeps its capacity for five minutes."
             )
+    elif offered_instead(node, resource):  # The pod requests those too, so they don't replace this one.
+        problem = f"The plugin is running, but the node has no allocatable {resource}."
     elif count_unhealthy(resource, node):
         problem = (
             "The plugin is running, but no device is allocatable. They may be unhealthy or have a new resource name, "

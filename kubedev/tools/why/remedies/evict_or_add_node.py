@@ -36,7 +36,7 @@ from kubedev.tools.why.remedies.change import (
     remove_pods,
 )
 from kubedev.tools.why.remedies.safety import kubectl_command, must_keep_running
-from kubedev.tools.why.wording import abbreviate, format_count
+from kubedev.tools.why.wording import abbreviate, describe_deadline, format_count
 
 __all__ = ["propose_adding_node", "propose_removing_pods"]
 
@@ -77,11 +77,9 @@ def propose_removing_pods(
 
 def _advise_about(victims: Sequence[Pod], failing: Sequence[Pod]) -> Iterator[str]:
     staying = [one for one in victims if one.deletion_timestamp is None]
-    if leaving := [one.name for one in victims if one.deletion_timestamp is not None]:
-        yield (
-            f"Wait for {abbreviate(leaving, 4)}, which {'is' if len(leaving) == 1 else 'are'} already terminating. "
-            "A long grace period or a finalizer can delay that."
-        )
+    if leaving := [one for one in victims if one.deletion_timestamp is not None]:
+        names = abbreviate([one.name for one in leaving], 4)
+        yield f"{names} {'is' if len(leaving) == 1 else 'are'} already terminating. {describe_deadline(leaving)}"
         if not staying:
             return
         yield f"Your pod also needs the room taken by {abbreviate([one.name for one in staying], 4)}."

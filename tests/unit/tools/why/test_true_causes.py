@@ -1,0 +1,85 @@
+"""A report blames only what the dump shows to be at fault."""
+
+import json
+
+import pytest
+
+from kubedev import Cluster
+from tests.support.why_world import GPU, dump, explain, node, pod
+
+
+def findings(report):
+    return {each["kind"]: " ".join(each["lines"]) for each in report["findings"]}
+
+
+def rejection(folder, message):
+    status = {"phase": "Failed", "reason": "UnexpectedAdmissionError", "message": message}
+    path = dump(folder, node("birch", gpu="2"), pod("trainer", "birch", status=status, gpu="1"))
+    return explain(path, "trainer")["refusal"]
+
+
+def test_a_reboot_is_named_as_a_cause_of_the_message_that_it_produces(tmp_path):
+    with Cluster(transport="memory") as cluster:
+        cluster.start_plugin(GPU, devices=2)
+        cluster.apply("one-gpu")
+        cluster.restart_kubelet(reboot=True)
+        assert "reboot" in rejection(tmp_path, cluster.pod("trainer").message)["detail"]
+
+
+@pytest.mark.parametrize(
+    ("error", "lab"),
+    [
+        ("not enough cpus available to satisfy request: requested=8, available=6", "13"),
+        ("failed to allocate cpus", "13"),
+        ("[memorymanager] failed to find the default preferred hint", "06"),
+        ("rpc error: code = Unknown desc = failed to allocate cpus", "04"),
+        ("unknown Device Plugin nvidia.com/gpu", "04"),
+    ],
+)
+def test_an_allocation_error_leads_to_the_manager_that_raised_it(tmp_path, error, lab):
+    found = rejection(tmp_path, f"Pod was rejected: Allocate failed due to {error}, which is unexpected")
+    assert found["lab"].startswith(lab)
+    assert ("plugin" in found["next"]) == (lab == "04")
+
+
+@pytest.mark.parametrize(
+    ("priority", "gpus", "kinds"),
+    [
+        (0, "3", {"nominated pod"}),
+        (9, "1", {"nominated pod", "scattered devices"}),
+        (-1, "3", {"scattered devices"}),
+        (9, "0", {"scattered devices"}),
+    ],
+)
+def test_devices_that_are_kept_for_a_nominated_pod_are_not_free(tmp_path, priority, gpus, kinds):
+    nodes = [node(name, gpu="4") for name in ("ash", "birch")]
+    holders = [pod(f"web-{name}", name, gpu="1") for name in ("ash", "birch")]
+    urgent = pod("urgent", spec={"priority": priority}, status={"nominatedNodeName": "birch"}, gpu=gpus)
+    found = findings(explain(dump(tmp_path, *nodes, *holders, urgent, pod("trainer", gpu="4")), "trainer"))
+    assert found.keys() == kinds
+    assert ("default/urgent" in str(found)) == ("nominated pod" in kinds)
+
+
+@pytest.mark.parametrize("status", [{}, {"nominatedNodeName": "birch"}])
+def test_a_terminating_holder_comes_with_its_deadline(tmp_path, status):
+    holder = pod("sweep", "birch", gpu="1")
+    holder["metadata"]["deletionTimestamp"] = "2025-03-04T09:00:00Z"
+    trainer = pod("trainer", spec={"priority": 5}, status=status, gpu="1")
+    report = json.dumps(explain(dump(tmp_path, node("birch", gpu="1"), holder, trainer)))
+    assert "2025-03-04T09:00:00Z" in report
+    assert "finalizer" not in report
+
+
+@pytest.mark.parametrize("capacity", ["0", "2"])
+@pytest.mark.parametrize("other", [f"{GPU}.shared", f"{GPU}-memory"])
+@pytest.mark.parametrize("wants_both", [False, True])
+def test_a_resource_that_the_pod_also_requests_is_not_a_replacement(tmp_path, wants_both, other, capacity):
+    volume = {"name": "sockets", "hostPath": {"path": "/var/lib/kubelet/device-plugins"}}
+    plugin = pod("nvidia-device-plugin-k2", "birch", spec={"volumes": [volume]})
+    owner = {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "nvidia-device-plugin", "uid": "1"}
+    plugin["metadata"]["ownerReferences"] = [{**owner, "controller": True}]
+    birch = node("birch", capacity={GPU: capacity}, gpu="0", **{other: "8"})
+    trainer = pod("trainer", gpu="1", **({other: "1"} if wants_both else {}))
+    found = findings(explain(dump(tmp_path, birch, plugin, trainer)))
+    assert "device plugin" in found
+    assert (other in str(found)) != wants_both
