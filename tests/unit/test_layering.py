@@ -47,6 +47,8 @@ JUPYTER = {
     "bs4",
     "quickjs",
     "jupyter_client",
+    "jupyter_core",
+    "zmq",
     "jupyterlab",
     "jupyter_server",
     "jupyterlab_server",

@@ -9,6 +9,7 @@ import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -80,10 +81,14 @@ def test_missing_grpc_is_reported_with_install_instructions(
         raise ModuleNotFoundError("No module named 'grpc'", name="grpc")
 
     monkeypatch.setattr(command_line.importlib, "import_module", without_grpc)
+    monkeypatch.setattr(command_line, "sys", SimpleNamespace(platform="linux", stderr=sys.stderr))
     assert command_line.main(["kubelet"]) == 2
     error = capsys.readouterr().err
     assert "pip install grpcio" in error
     assert "in-memory transport works without it" in error
+    command_line.sys.platform = "win32"
+    assert command_line.main(["kubelet"]) == 2
+    assert "pip install" not in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("given", ["00", "0", "00-one", "one", "00-one.ipynb"])
