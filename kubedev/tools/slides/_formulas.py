@@ -89,6 +89,8 @@ def _is_formula(token: re.Match[str]) -> bool:
     if body[-1].isspace() and re.match(r"[a-zA-Z\d{(]", after):
         return False  # $5 and $10, $$(A) and $$(B)
     if token["displayed"]:
+        if body[-1].isspace() and re.match(r"\$(?!\$)", after):
+            return False  # from $$ to $$$
         return not re.search(r"^\s*\|\s|\|\n\|", body)  # a table that rates prices
     if re.search(r"\\[a-zA-Z]|^[_^]|\w\^", body):
         return True  # 2$\times$4, $ 2^n $

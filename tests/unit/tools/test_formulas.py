@@ -133,6 +133,7 @@ def test_a_formula_does_not_depend_on_the_ones_before_it():
 )
 def test_prices_and_shell_variables_stay_text(source):
     assert BeautifulSoup(markdown_html(source), "html.parser").text.strip() == source
+    assert formulas(markdown_html(source)) == []
     assert whole(text(source))[1] == []
 
 
