@@ -9,6 +9,7 @@ from typing import Any
 from urllib.request import getproxies
 
 import hypothesis
+import psutil
 import pytest
 
 from kubedev.wire.socket_dir import create_private_directory
@@ -94,6 +95,13 @@ def restore_signal_handlers() -> Iterator[None]:
     for number, handler in zip(numbers, before, strict=True):
         if signal.getsignal(number) is not handler:
             signal.signal(number, handler)
+
+
+@pytest.fixture(autouse=True)
+def free_descriptors() -> None:
+    """Stay below macOS's limit of 256 open files. There, a closed gRPC channel keeps some until it's collected."""
+    if psutil.POSIX and psutil.Process().num_fds() > 100:
+        gc.collect()
 
 
 @pytest.fixture

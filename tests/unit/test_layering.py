@@ -146,7 +146,8 @@ def test_every_package_that_is_imported_is_declared() -> None:
     imported = {
         name.partition(".")[0] for path in MODULES if path.name != "regenerate.py" for name in imports(path)
     }
-    distributions = packages_distributions()
+    not_on_every_system = {"grpc": ["grpcio"], "quickjs": ["quickjs-ng"]}
+    distributions = not_on_every_system | packages_distributions()
     for package in imported - sys.stdlib_module_names - {"kubedev"} - BROWSER:
         assert declared & {canonicalize_name(name) for name in distributions[package]}, package
 
