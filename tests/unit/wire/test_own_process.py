@@ -33,7 +33,7 @@ from kubedev import Cluster
 subprocess.Popen.__init__ = partialmethod(subprocess.Popen.__init__, preexec_fn=lambda: None)
 with Cluster() as cluster:
     cluster.start_plugin("nvidia.com/gpu", devices=1)
-    for _ in range(50):
+    for _ in range(10):
         cluster.apply("one-gpu")
         print(cluster.pod("trainer").phase)
         cluster.delete("trainer")
@@ -62,5 +62,6 @@ def test_using_grpc_silences_its_logs_unless_the_user_asks_for_them(variables, e
 @needs_unix_sockets
 @pytest.mark.parametrize("first_line", ["", "import grpc"])
 def test_no_pod_crashes_if_processes_start_as_they_do_on_macos(first_line):
-    _, phases, errors = run(first_line + WITH_FORK, GRPC_POLL_STRATEGY="poll")
-    assert phases.split() == ["Running"] * 50, errors
+    _, phases, errors = run(first_line + WITH_FORK, GRPC_POLL_STRATEGY="poll", GRPC_VERBOSITY="INFO")
+    assert phases.split() == ["Running"] * 10, errors
+    assert "fork" not in errors  # A crash depends on timing, but the handlers that cause it always log.
