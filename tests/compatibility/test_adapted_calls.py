@@ -15,15 +15,13 @@ from kubedev.deviceplugin.duties.seen import LIMITS
 from kubedev.deviceplugin.plugin import Plugin
 from kubedev.lab import Lab, allocation_scene, register_then
 from kubedev.lab.panel import Panel
-from kubedev.tools.check_kubelet import CheckKubelet
 from kubedev.tools.check_report import Table
-from kubedev.tools.check_run import PluginCheck
 from kubedev.views.grammar import Label, Row
 from kubedev.wire.backends import world
-from kubedev.wire.client import rpc_error
 from kubedev.wire.kubelet_wire import KubeletWire
 from kubedev.wire.memory import MemoryClient, MemoryPlugin, MemoryTransport
 from kubedev.wire.world import World
+from tests.support.system import needs_grpc
 
 GPU = "example.com/gpu"
 
@@ -73,8 +71,11 @@ def test_a_world_that_opens_with_recorded_events_resumes_its_operations(monkeypa
     assert resumed == [()]
 
 
+@needs_grpc
 def test_an_rpc_error_needs_no_socket():
     from grpc import StatusCode
+
+    from kubedev.wire.client import rpc_error
 
     error = rpc_error(SimpleNamespace(code=lambda: StatusCode.NOT_FOUND, details=lambda: "no such device"))
     assert (error.code, error.message) == ("NotFound", "no such device")
@@ -93,7 +94,11 @@ def test_a_panel_offers_the_samples_that_it_is_given(tmp_path):
         assert "my sample" in str(Panel(lab, {"mine": tmp_path / "mine.yaml"}, None, False).get_state())
 
 
+@needs_grpc
 def test_the_parts_of_check_plugin_take_a_plain_directory(tmp_path, capfd):
+    from kubedev.tools.check_kubelet import CheckKubelet
+    from kubedev.tools.check_run import PluginCheck
+
     kubelet = CheckKubelet(directory=str(tmp_path), tell=print, call_timeout=1)
     assert (kubelet.directory, kubelet.answering) == (str(tmp_path), 0)
     check = PluginCheck(GPU, str(tmp_path), (), "", LIMITS, print, print)

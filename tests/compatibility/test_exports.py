@@ -11,6 +11,7 @@ import pytest
 from tests.compatibility import exports
 from tests.compatibility.releases import COMMITS, RELEASED, each_release
 from tests.conftest import ROOT
+from tests.support.system import needs_grpc
 
 GONE = (
     "kubedev.views.animate",
@@ -31,12 +32,14 @@ def losses(commit):
 
 
 @each_release
+@needs_grpc
 def test_exported_names_keep_their_members_and_parameters(commit):
     lost = losses(commit)
     assert not lost, "\n".join(["See labs/docs/compatibility.md for how to keep these working:", *lost])
 
 
 @each_release
+@needs_grpc
 def test_import_star_provides_every_exported_name(commit):
     scopes, lost = {}, []
     for key in exported_by(commit):

@@ -22,7 +22,6 @@ from kubedev.lab import Lab, stream_ends
 from kubedev.lab.run.branches import Branches
 from kubedev.lab.run.nodes import Nodes
 from kubedev.tools.anonymize import Anonymizer
-from kubedev.tools.check_watch import WatchedPlugin
 from kubedev.tools.course import Outline
 from kubedev.tools.why.dump import Dump
 from kubedev.tools.why.missing import missing_kinds
@@ -30,6 +29,7 @@ from kubedev.views.grammar import Column, Space
 from kubedev.wire.backends import world
 from tests.compatibility import lab_overrides
 from tests.compatibility.releases import RELEASED
+from tests.support.system import needs_grpc
 
 PROGRAMS = sorted(RELEASED.glob("*/programs/*.py"))
 
@@ -84,6 +84,7 @@ def test_a_part_that_overrides_an_old_name_is_laid_out_with_it():
     assert Column(Tall(high=1)).layout(100, "a").height == 123
 
 
+@needs_grpc
 def test_every_line_of_the_tables_names_something_that_exists():
     for module, classes in MEMBERS.items():
         for name, renamed in classes.items():
@@ -127,7 +128,10 @@ def test_the_base_classes_of_lab_can_be_created_without_a_name():
     assert plain.closed
 
 
+@needs_grpc
 def test_parameters_that_changed_their_meaning_are_converted(tmp_path, monkeypatch):
+    from kubedev.tools.check_watch import WatchedPlugin
+
     (tmp_path / "file").write_bytes(b"large")
     monkeypatch.setattr(console, "MAX_FILE_BYTES", 2)
     assert console.read_bytes(tmp_path / "file", limited=False) == b"large"

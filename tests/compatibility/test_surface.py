@@ -15,6 +15,7 @@ from kubedev.compat.names import RENAMED
 from tests.compatibility import surface
 from tests.compatibility.releases import RELEASED, each_release
 from tests.conftest import ROOT
+from tests.support.system import needs_grpc
 
 BROWSER_ONLY = ("kubedev.tools.site.lazy_imports",)
 
@@ -33,6 +34,7 @@ def broken_lines(commit):
 
 
 @each_release
+@needs_grpc
 def test_released_names_signatures_and_flags_still_work(commit):
     broken = broken_lines(commit)
     assert not broken, "\n".join(["See labs/docs/compatibility.md for how to keep these working:", *broken])
@@ -64,6 +66,7 @@ def test_every_moved_module_leads_to_a_current_file():
         )
 
 
+@needs_grpc
 def test_every_old_name_resolves_but_stays_out_of_tab_completion():
     for module in modules_with_old_names():
         for name in RENAMED[module.__name__]:

@@ -14,6 +14,7 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 from tests.conftest import ROOT
+from tests.support.system import needs_grpc
 
 PACKAGE = ROOT / "kubedev"
 MODULES = sorted(path for path in PACKAGE.rglob("*.py") if "labs" not in path.relative_to(PACKAGE).parts)
@@ -188,6 +189,7 @@ def test_command_line_and_plugin_load_nothing_heavy(module: str) -> None:
     assert loaded_by(module).isdisjoint(HEAVY)
 
 
+@needs_grpc
 def test_a_kubelet_starts_without_a_cluster_and_its_scheduler() -> None:
     loaded = loaded_by("kubedev.tools.kubelet.command")
     assert "kubedev.kubelet.kubelet" in loaded

@@ -30,9 +30,9 @@ from kubedev.core.custom_plugin import CustomPlugin
 from kubedev.core.plugin import from_custom_plugin
 from kubedev.lab import Lab, own
 from kubedev.tools.plugin import _from_file
-from kubedev.wire.processes.plugin_runner import PluginRunner
 from kubedev.wire.timeout import with_timeout
 from tests.support.picture_checks import problems
+from tests.support.system import needs_grpc
 
 GPU = "example.com/gpu"
 
@@ -334,7 +334,10 @@ def test_polling_sends_a_changed_device_list(lab: Lab) -> None:
     assert numbers() == (3, 3)
 
 
+@needs_grpc
 def test_runner_reports_each_list_change_or_error_once(tmp_path: Any) -> None:
+    from kubedev.wire.processes.plugin_runner import PluginRunner
+
     cards, events = ["g0", "g1"], []
     plugin = from_custom_plugin(
         CustomPlugin(plugin_class(list_and_watch=lambda self: [1 / len(cards)] and list(cards)))

@@ -19,7 +19,7 @@ from kubedev.course.lab14.stream import device_updates
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab.teaching.source import solution_source
 from tests.conftest import ROOT
-from tests.support.system import needs_unix_sockets
+from tests.support.system import needs_grpc, needs_unix_sockets
 
 RESOURCE = "my-company.example/Tensor_Unit"
 CELLS = {
@@ -234,12 +234,14 @@ def test_the_packaged_plugin_passes_check_plugin_without_kubedev(solved, tmp_pat
     }
 
 
+@needs_grpc
 def test_packaging_the_final_program_keeps_the_one_that_registers_once(solved):
     packages = [lab.package(solved[name], RESOURCE) for name in ("register_once", "main")]
     programs = [(package.folder / "plugin.py").read_text("utf-8") for package in packages]
     assert ["def stay_registered" in program for program in programs] == [False, True]
 
 
+@needs_grpc
 def test_the_daemon_set_is_valid_and_mounts_the_directory_that_it_passes(solved, tmp_path):
     manifest = lab.package(solved["main"], RESOURCE, tmp_path).files["daemonset.yaml"]
     with Cluster(transport="memory") as cluster:
@@ -250,6 +252,7 @@ def test_the_daemon_set_is_valid_and_mounts_the_directory_that_it_passes(solved,
     assert container["args"] == [mount["mountPath"] for mount in container["volumeMounts"]]
 
 
+@needs_grpc
 def test_packaging_keeps_a_file_that_the_reader_edited(solved, tmp_path):
     folder = tmp_path / "plugin"
     lab.package(solved["main"], RESOURCE, folder)

@@ -22,7 +22,7 @@ from kubedev.lab.teaching.lesson import STUDENT_MARKER
 from kubedev.lab.teaching.source import solution_source, without_annotations
 from tests.conftest import ROOT
 from tests.notebooks.labs import code_cells, read
-from tests.support.system import needs_unix_sockets
+from tests.support.system import needs_grpc, needs_unix_sockets
 from tests.unit.course.answers import ANSWERS
 from tests.unit.course.test_lab14 import RESOURCE, solved  # noqa: F401 (a fixture)
 
@@ -120,6 +120,7 @@ def test_a_crash_or_an_endless_loop_is_a_difference(body):
 
 
 @pytest.mark.parametrize("name", ["count", "totals"])
+@needs_grpc
 def test_a_helper_does_not_clash_with_another_labs_helper_or_with_the_program(name):
     pass_exercise(
         "00",

@@ -14,7 +14,6 @@ from kubedev.cluster import events as e
 from kubedev.cluster.simulation import ClusterError
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.lab.session import Lab
-from kubedev.tools.kubelet.runner import KubeletTool
 from kubedev.wire.socket_dir import SocketDirectoryError, create_private_directory
 from tests.support.system import needs_unix_sockets
 
@@ -259,6 +258,8 @@ def test_directory_with_unrelated_files_is_left_alone(directory: Path) -> None:
 
 
 def start_kubelet(directory: Path) -> None:
+    from kubedev.tools.kubelet.runner import KubeletTool
+
     tool = KubeletTool(str(directory), 0, lambda event: None)
     tool.post("quit")
     tool.run()

@@ -31,7 +31,6 @@ from kubedev.kubelet.memory.memory_state import read_state as read_memory_state
 from kubedev.kubelet.pods import PodRecord
 from kubedev.kubelet.topology.merge import NUMAInfo
 from kubedev.lab.session import Lab
-from kubedev.tools.kubelet.command import main as kubelet_main
 from tests.support.system import needs_unix_sockets
 from tests.unit.kubelet.test_kubelet import Driver, amounts
 
@@ -457,6 +456,8 @@ def test_flags_override_the_configuration_file(tmp_path: Path, capsys: pytest.Ca
 
 @needs_unix_sockets
 def test_the_kubelet_does_not_start_with_a_bad_configuration_file(tmp_path, capsys):
+    from kubedev.tools.kubelet.command import main as kubelet_main
+
     file = tmp_path / "kubelet.yaml"
     file.write_text(HEADER + "cpuManagerPolicy: static\n", "utf-8")
     assert kubelet_main(["--dir", str(tmp_path / "dir"), "--config", str(file)]) == 1

@@ -14,12 +14,11 @@ from kubedev.console import read_file
 from kubedev.kubelet.config_file import KubeletConfigurationError
 from kubedev.kubelet.cpu.cpuset import CPUSetError, parse_cpus
 from kubedev.lab.session import Lab
-from kubedev.tools import devices, run
-from kubedev.tools.kubelet import command
+from kubedev.tools import run
 from kubedev.tools.kubelet.flags import add_flags, configuration_from_flags
 from kubedev.tools.slides import deck
 from kubedev.wire.rpc.go_errors import to_go_error
-from tests.support.system import needs_symlinks, needs_unix_files, needs_unix_sockets
+from tests.support.system import needs_grpc, needs_symlinks, needs_unix_files, needs_unix_sockets
 
 
 @pytest.fixture(
@@ -45,6 +44,8 @@ def special_file(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
 def test_special_file_is_rejected_as_a_kubelet_configuration(
     special_file: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
+    from kubedev.tools.kubelet import command
+
     assert command.main(["--dir", str(tmp_path / "d"), "--config", str(special_file)]) == 1
     error = capsys.readouterr().err
     assert error.startswith(f"kubedev kubelet: --config: can't read the file: {special_file}: ")
@@ -62,9 +63,12 @@ def test_shell_pipe_can_be_read() -> None:
 
 
 @pytest.mark.parametrize("flag", ["--dir", "--pod-resources"])
+@needs_grpc
 def test_empty_path_is_not_treated_as_the_current_directory(
     flag: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
+    from kubedev.tools.kubelet import command
+
     with pytest.raises(SystemExit) as end:
         command.main(["--dir", str(tmp_path / "d"), flag, ""])
     assert end.value.code == 2
@@ -115,6 +119,8 @@ def test_stopped_server_gives_the_same_error_as_in_go() -> None:
 def test_socket_without_permission_is_not_reported_as_missing(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
+    from kubedev.tools import devices
+
     def deny(path: str) -> None:
         raise PermissionError(13, "Permission denied", path)
 
