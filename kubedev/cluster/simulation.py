@@ -144,7 +144,7 @@ class Simulation:
                         raise ClusterError(self._give_up(timeout, until))
                     last_length = len(self.history)
                     if self._loop.threaded:
-                        self._changed.wait_for(done, timeout)
+                        self._wait_interruptibly(done, timeout)
                     else:
                         self._loop.run_queued()
             finally:
@@ -152,6 +152,13 @@ class Simulation:
         if self._error is not None:
             raise self._error
         return self.state
+
+    def _wait_interruptibly(self, done: Callable[[], bool], timeout: float) -> None:
+        """Wait in short steps, because a lock misses a Ctrl-C that comes early or goes to another thread."""
+        end = time.monotonic() + timeout
+        while (left := end - time.monotonic()) > 0:
+            if self._changed.wait_for(done, min(left, 0.5)):
+                return
 
     def _give_up(self, timeout: float, until: Predicate | None) -> str:
         """Stop waiting for the operations in progress, and return the error message for the timeout."""

@@ -162,9 +162,11 @@ def test_a_killed_kernel_leaves_no_process() -> None:
             shutil.rmtree(str(directory), ignore_errors=True)
 
 
-@pytest.mark.parametrize("target", ["the process", "its whole group"])
+@pytest.mark.parametrize("target", ["the process", "its whole group", "another thread"])
 def test_ctrl_c_interrupts_a_wait_and_the_cluster_still_closes_cleanly(target: str) -> None:
-    with kernel_process(WAITS) as kernel:
+    block = "import signal; signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])\n"
+    script = WAITS.replace("lab.wait(", f"{block}lab.wait(") if target == "another thread" else WAITS
+    with kernel_process(script) as kernel:
         found = first_line(kernel)
         assert kernel.stdout.readline() == "waiting\n"
         send = os.kill if target == "the process" else os.killpg
