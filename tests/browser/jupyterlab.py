@@ -60,7 +60,7 @@ class LabPage:
             return self.open(notebook, theme)
         if self.page.locator("body").get_attribute("data-jp-theme-name") != THEMES[theme]:
             self.turn(theme)
-        self.page.evaluate(_COMMAND, ["docmanager:open", {"path": notebook}])
+        self.page.evaluate(_OPEN, notebook)
         self.page.wait_for_function(_READY, timeout=180_000, polling=200)
 
     def leave(self) -> None:
@@ -109,6 +109,11 @@ _QUIET = """() => {
   for (const icon of document.querySelectorAll("link.favicon")) icon.remove();
   const still = ":not(.kubedev *, #jupyterlab-splash) { transition: none !important; animation: none !important }";
   document.head.append(Object.assign(document.createElement("style"), { textContent: still }));
+}"""
+# Wait for the new tab. Otherwise, _READY could look at a notebook that was already open.
+_OPEN = """async (path) => {
+  const notebook = await window.jupyterapp.commands.execute("docmanager:open", { path });
+  await notebook.sessionContext.ready;
 }"""
 _LEAVE = """async () => {
   const notebook = [...window.jupyterapp.shell.widgets("main")].find((each) => each.sessionContext);
