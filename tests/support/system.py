@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import sys
 import tempfile
 from contextlib import suppress
 from importlib.util import find_spec
@@ -31,6 +32,12 @@ needs_unix_sockets = _needs("Unix sockets", have_unix_sockets())
 needs_unix_signals = _needs("Unix signals", _IS_UNIX)
 needs_unix_files = _needs("Unix's named pipes, device files or file names", _IS_UNIX)
 needs_unix_shell = _needs("a Unix shell", _IS_UNIX and shutil.which("bash"))
+# macOS has bash 3.2 and BSD programs, which don't show what a Linux container would do.
+needs_linux_programs = _needs(
+    "Linux's shell and programs",
+    sys.platform == "linux"
+    and all(map(shutil.which, ("bash", "/bin/false", "printenv", "sleep", "timeout"))),
+)
 needs_ps = _needs("Unix's ps", _IS_UNIX and shutil.which("ps"))
 needs_file_locks = _needs("flock", find_spec("fcntl"))
 needs_symlinks = _needs("symbolic links", _can_create_symlinks())

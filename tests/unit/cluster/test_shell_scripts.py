@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from tests.support.gpu_pods import apply, exit_code, gpu_cluster, pod
-from tests.support.system import needs_unix_shell
+from tests.support.system import needs_linux_programs
 
 ENV = {"GREETING": "hello  there", "EMPTY": ""}
 COMMANDS = [
@@ -68,7 +68,7 @@ def compare(shell, scripts):
             assert ours == (real.returncode, real.stdout.removesuffix("\n")), arguments
 
 
-@needs_unix_shell
+@needs_linux_programs
 @pytest.mark.parametrize("shell", ["dash", "bash"])
 def test_random_scripts_agree_with_a_real_shell(shell):
     if not shutil.which(shell) or not shutil.which("sh"):
@@ -76,7 +76,7 @@ def test_random_scripts_agree_with_a_real_shell(shell):
     compare(shell, list(random_scripts(54, 80)))
 
 
-@needs_unix_shell
+@needs_linux_programs
 @pytest.mark.parametrize("shell", ["dash", "bash"])
 def test_substitutions_and_plain_punctuation_agree_with_a_real_shell(shell):
     if not shutil.which(shell):
@@ -93,7 +93,7 @@ def test_a_write_to_tmp_only_succeeds_if_the_root_is_writable(read_only, code):
         assert exit_code(cluster, "job") == code
 
 
-@needs_unix_shell
+@needs_linux_programs
 def test_common_scripts_agree_with_a_real_shell():
     scripts = [
         "false; echo x",

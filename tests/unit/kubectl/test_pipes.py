@@ -7,7 +7,7 @@ import pytest
 
 from kubedev.kubectl import KubectlError
 from tests.support.kubectl_scenario import apply, pod
-from tests.support.system import needs_unix_shell
+from tests.support.system import needs_linux_programs
 
 PIPES = r"""
 grep nvidia.com/gpu
@@ -39,7 +39,7 @@ tail -n0
 
 
 @pytest.mark.parametrize("pipe", PIPES)
-@needs_unix_shell
+@needs_linux_programs
 def test_output_is_the_same_as_in_a_shell(busy, pipe):
     if not shutil.which("grep") or b"(GNU grep)" not in subprocess.check_output(["grep", "--version"]):
         pytest.skip("GNU grep is not installed")

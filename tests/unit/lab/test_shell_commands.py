@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from kubedev.lab._shell_commands import runs_kubectl
-from tests.support.system import needs_unix_shell
+from tests.support.system import needs_linux_programs, needs_unix_shell
 
 SCRIPTS = [
     "kubectl get pods",
@@ -22,7 +22,7 @@ SCRIPTS = [
     "cat <(kubectl get pods)",
     "echo a | xargs -n 1 kubectl delete pod",
     "echo a | xargs -I {} kubectl delete pod {}",
-    "env A=1 timeout 5s kubectl get pods",
+    pytest.param("env A=1 timeout 5s kubectl get pods", marks=needs_linux_programs),
     "time kubectl get pods",
     "bash -ec 'cd .; kubectl get pods'",
     "eval kubectl get pods",
@@ -40,7 +40,7 @@ SCRIPTS = [
     "true # && kubectl get pods",
     "command -v kubectl",
     "env mkdir -p out/kubectl",
-    "timeout 5 ls kubectl",
+    pytest.param("timeout 5 ls kubectl", marks=needs_linux_programs),
     "sh -c 'mkdir -p out/kubectl'",
     "find . -name kubectl",
     "TOOL=./kubectl",
