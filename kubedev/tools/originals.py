@@ -7,6 +7,8 @@ cloned with a program that doesn't put `git` on the PATH, such as GitHub Desktop
 """
 
 import hashlib
+import os
+import re
 import shutil
 from contextlib import suppress
 from pathlib import Path
@@ -21,7 +23,7 @@ _UNPACKING_SECONDS = 30
 def keep_originals(root: Path) -> Path:
     """Save a copy of each unedited lab, and return the folder for the copies.
 
-    A clone's copies follow git's index, so they stay current after a pull. A download's copies are never replaced.
+    A copy is never deleted. It is only replaced by a lab that matches git's index, as a lab does after a pull.
     """
     folder, index = root / _FOLDER, root / ".git" / "index"
     if (root / ".git").is_file():  # A worktree or a submodule keeps its index elsewhere.
@@ -30,20 +32,23 @@ def keep_originals(root: Path) -> Path:
         copy = folder / lab.name
         with suppress(OSError):  # a read-only download still works, except for `kubedev reset`
             if index.exists():
-                is_unedited = _is_in_index(lab, index)
-                if copy.exists() and not _is_in_index(copy, index):
-                    copy.unlink()
+                is_saved = copy.exists() and copy.read_bytes() == lab.read_bytes()
+                should_save = not is_saved and _is_in_index(lab, index)
             else:  # Unpacking an archive gives all files about the same modification time.
                 unpacked_at = (root / "pyproject.toml").stat().st_mtime
-                is_unedited = lab.stat().st_mtime <= unpacked_at + _UNPACKING_SECONDS
-            if is_unedited and not copy.exists():
+                should_save = not copy.exists() and lab.stat().st_mtime <= unpacked_at + _UNPACKING_SECONDS
+            if should_save:
                 folder.mkdir(exist_ok=True)
                 shutil.copyfile(lab, folder / f"{lab.name}.part").replace(copy)
     return folder
 
 
-def _is_in_index(file: Path, index: Path) -> bool:
-    """Return whether git's index has a file with this content. The index holds each file's hash as raw bytes."""
-    content = file.read_bytes().replace(b"\r\n", b"\n")
+def _is_in_index(lab: Path, index: Path) -> bool:
+    """Return whether git's index has this content for the lab. An entry ends with a raw hash, flags and a path."""
+    content, entries = lab.read_bytes().replace(b"\r\n", b"\n"), index.read_bytes()
     blob = f"blob {len(content)}\0".encode() + content
-    return hashlib.sha1(blob, usedforsecurity=False).digest() in index.read_bytes()
+    digest = hashlib.sha1(blob, usedforsecurity=False).digest()
+    if entries.startswith(b"DIRC\0\0\0\4"):  # Version 4 abbreviates the paths.
+        return digest in entries
+    path = os.fsencode(f"labs/{lab.name}\0")
+    return bool(re.search(re.escape(digest) + b".{2,4}" + re.escape(path), entries, re.DOTALL))

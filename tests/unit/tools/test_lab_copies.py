@@ -230,6 +230,39 @@ def test_a_clone_has_current_originals_without_git_on_the_path(
         assert (download / SECOND).read_bytes() == mine
 
 
+def git_add(root, *paths):
+    for arguments in (["init", "-q"], ["-c", "core.autocrlf=true", "add", *paths]):
+        subprocess.run(["git", "-C", root, *arguments], check=True)
+
+
+@needs_git
+@pytest.mark.parametrize("index_version", ["2", "4"])
+def test_an_original_follows_a_pull_although_git_has_the_old_lab_elsewhere(
+    download, monkeypatch, index_version
+):
+    monkeypatch.setenv("GIT_INDEX_VERSION", index_version)
+    shutil.copytree(download, download.parent / "frozen/labs")
+    git_add(download.parent, "labs", "frozen")
+    prepare_work_folder()
+    release(download, "v2")
+    git_add(download.parent, "labs")
+    monkeypatch.setenv("PATH", "")
+    assert reset.main(["00", "--yes"]) == 0
+    assert sources(download / FIRST) == ["v2", "note"]
+
+
+@needs_git
+@pytest.mark.parametrize("added", ["pyproject.toml", f"labs/{SECOND}", "backup"])
+def test_a_download_keeps_an_original_when_other_files_are_added_to_git(download, tmp_path, added):
+    prepare_work_folder()
+    edit(download / FIRST)
+    shutil.copytree(download, download.parent / "backup/labs")
+    git_add(download.parent, added)
+    assert sources(prepare_student_copy(tmp_path / "class") / FIRST) == ["v1"]
+    assert reset.main(["00", "--yes"]) == 0
+    assert sources(download / FIRST) == ["v1", "note"]
+
+
 @pytest.mark.slow
 def test_installing_a_download_saves_its_originals(download, tmp_path):
     root = download.parent
