@@ -15,6 +15,7 @@ _EX = 0.442 * _FONT_SIZE  # MathJax gives lengths in ex, the height of its font'
 _INLINE_SCALE, _DISPLAYED_SCALE = 1.15, 1.35  # The formulas' font has smaller letters than the slides' font.
 _NAMESPACE = "http://www.w3.org/2000/svg"
 _STACK_BYTES = 4 << 20  # On Windows, QuickJS needs four times its default for the same formulas.
+_LOCK = threading.Lock()  # All threads share the QuickJS context and the setting for the stack size.
 _SETTINGS = """
 var global = globalThis;
 var MathJax = {
@@ -53,12 +54,14 @@ class FormulaError(KubedevError, ValueError):
 @cache
 def draw_formula(latex: str, *, is_displayed: bool) -> str:
     """Return LaTeX as an SVG element that has the size and the color of the text around it."""
-    usual_size = threading.stack_size(2 * _STACK_BYTES)  # The main thread's stack is too small on Windows.
-    try:
-        with ThreadPoolExecutor(1) as pool:
-            drawing = pool.submit(_drawing, latex, is_displayed=is_displayed).result()
-    finally:
-        threading.stack_size(usual_size)
+    with _LOCK:
+        # The main thread's stack is too small on Windows.
+        usual_size = threading.stack_size(2 * _STACK_BYTES)
+        try:
+            with ThreadPoolExecutor(1) as pool:
+                drawing = pool.submit(_drawing, latex, is_displayed=is_displayed).result()
+        finally:
+            threading.stack_size(usual_size)
     # A formula with a \tag is as wide as its container, so the drawing goes in a frame of its smallest width.
     lengths = dict(re.findall(r"([\w-]+): (-?[\d.]+)", drawing.attrib["style"]))
     width = _EX * float(lengths.get("min-width") or drawing.attrib["width"].removesuffix("ex"))

@@ -1,5 +1,6 @@
 """Slides draw the formulas in Markdown, and leave every other dollar sign alone."""
 
+import subprocess
 import sys
 from pathlib import Path
 
@@ -209,3 +210,26 @@ def test_a_deck_is_built_with_a_warning_if_formulas_cannot_be_drawn_here(monkeyp
 def test_an_array_keeps_its_lines(columns, line, count):
     html = markdown_html(rf"$$\begin{{array}}{{{columns}}} |a| & b \\ {line} c & d \end{{array}}$$")
     assert len(BeautifulSoup(html, "html.parser").select("line[stroke-width]")) == count
+
+
+DRAW_IN_THREADS = r"""
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from kubedev.tools.slides._mathjax import draw_formula
+
+def draw(number):
+    return draw_formula(rf"\frac{{a}}{{{number}}}", is_displayed=True)
+
+one_by_one = list(map(draw, range(12)))
+draw_formula.cache_clear()
+with ThreadPoolExecutor(3) as pool:
+    assert list(pool.map(draw, range(12))) == one_by_one
+assert threading.stack_size() == 0
+"""
+
+
+@needs_quickjs
+def test_several_threads_can_draw_formulas_at_once():
+    """This takes its own process, because a failure is a segmentation fault."""
+    done = subprocess.run([sys.executable, "-c", DRAW_IN_THREADS], capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
