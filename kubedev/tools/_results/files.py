@@ -4,6 +4,7 @@ import glob
 import io
 import json
 import os
+import re
 import unicodedata
 import zipfile
 from collections.abc import Iterator, Mapping, Sequence
@@ -20,6 +21,8 @@ from kubedev.views.texts import ui_text
 
 _Path = Path | zipfile.Path
 _MAX_DEPTH = 12
+_COURSE_FILE = re.compile(r".*\.(ipynb|md|png|py|svg|ya?ml)|acme-plugin|slides|__\w+|\.(?!kubedev-answers).*")
+"""The names of the files and folders that come with the labs, or that appear when someone works on them."""
 
 
 @dataclass(frozen=True)
@@ -112,8 +115,11 @@ def _grew_into(older: Student, newer: Student) -> bool:
     )
 
 
-def _read_all(path: _Path, notes: list[str], parents: set[str]) -> Iterator[Student]:
-    """Yield the results in a file, a folder or a ZIP file. `parents` has the folders and ZIP files that we are in."""
+def _read_all(path: _Path, notes: list[str], parents: set[str], in_labs: bool = False) -> Iterator[Student]:
+    """Yield the results in a file, a folder or a ZIP file. `parents` has the folders and ZIP files that we are in.
+
+    `in_labs` marks a part of a lab folder that has no usable results. The course's own files get no note there.
+    """
     try:
         inside = parents | {os.path.realpath(str(path))}
         if inside == parents or len(parents) > _MAX_DEPTH:
@@ -141,16 +147,20 @@ def _read_all(path: _Path, notes: list[str], parents: set[str]) -> Iterator[Stud
             raise ValueError("it is empty")
         if STUDENT_MARKER.name in names or {"docs", "glossary.md"} <= names:  # a lab folder without answers
             notes.append(ui_text("progress.none", folder=path, file=FILE))
+            in_labs = True
             children = [
                 child
                 for child in children
-                if fnmatch(child.name, "[!.]*.json") or _results_among([child], _MAX_DEPTH)
+                if child.is_dir() or fnmatch(child.name, "[!.]*.json") or _results_among([child], _MAX_DEPTH)
             ]
         for child in children:
+            is_part_of_labs = in_labs and not _results_among([child], _MAX_DEPTH)
+            if is_part_of_labs and _COURSE_FILE.fullmatch(child.name):
+                continue
             if child.is_dir() and child.name.startswith((".", "__MACOSX")):
                 notes.append(f"Skipped {child}: it is a hidden folder.")
             else:
-                yield from _read_all(child, notes, inside)
+                yield from _read_all(child, notes, inside, is_part_of_labs)
     except zipfile.BadZipFile:
         notes.append(f"Skipped {path}: it is damaged or isn't a ZIP file.")
     except (OSError, ValueError, NotImplementedError) as error:

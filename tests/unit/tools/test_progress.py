@@ -295,3 +295,18 @@ def test_the_courses_own_files_are_not_taken_for_damaged_results(tmp_path, is_st
     (folder / "cut.json").write_text("{", "utf-8")
     (student,), (_, note) = read_students([folder])
     assert (student.name, "cut.json" in note) == ("Ada", True)
+
+
+@pytest.mark.parametrize("is_zipped", [False, True])
+def test_damaged_uploads_in_the_subfolders_of_an_unused_lab_folder_are_named(tmp_path, is_zipped):
+    folder = prepare_student_copy(tmp_path / "class")
+    uploads = [f"hank/{FILE.name}", "inbox/monday/ivy.JSON", "jo/results.txt", "manifests/kim.json"]
+    others = ["acme-plugin/Dockerfile", "slides/talk.html", "__pycache__/lab.pyc", ".vscode/settings.json"]
+    for name in (*uploads, *others, "img/.DS_Store", "grades.csv"):
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text('{"student": {', "utf-8")
+    path = Path(shutil.make_archive(str(folder), "zip", folder)) if is_zipped else folder
+    students, (_, *notes) = read_students([path])
+    assert students == []
+    for upload, note in zip(uploads, notes, strict=True):
+        assert upload in note.replace(os.sep, "/")
