@@ -11,9 +11,11 @@ from kubedev.api.names import CPU, PODS
 from kubedev.api.objects import Pod
 from kubedev.api.quantity import MILLI
 from kubedev.api.requests import compute_pod_resource_request
+from kubedev.tools.dump.controller_labels import JOB_INDEX_LABEL
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.amounts import amounts_by_name
+from kubedev.tools.why.new_pods import workload_of
 from kubedev.tools.why.rejection_groups import Holder, count_unhealthy, find_holders
 
 __all__ = ["REASONS", "Reason", "Rejection", "ResourceUsage", "explain_rejection"]
@@ -256,4 +258,30 @@ def explain_rejection(dump: Dump, view: SchedulerView, pod: Pod) -> Rejection:
         holders=tuple(find_holders(info, resources_to_list)),
         current_rejection=current_rejection,
         settings=settings,
+    )
+
+
+def find_newer_pod(dump: Dump, pod: Pod) -> Pod | None:
+    """Return a newer pod of the same owner that may have replaced this one. Prefer one that runs on the same node."""
+    newer = (
+        other
+        for other in dump.pods.values()
+        if other.namespace == pod.namespace and other.phase != "Failed" and other.deletion_timestamp is None
+        if pod.creation_timestamp and (other.creation_timestamp or 0) > pod.creation_timestamp
+        if _can_replace(other, pod)
+    )
+    return max(newer, key=lambda one: (one.phase == "Running", one.node_name == pod.node_name), default=None)
+
+
+def _can_replace(other: Pod, pod: Pod) -> bool:
+    _, kind, _ = workload = workload_of(pod)
+    if kind == "Deployment":  # After a rollout, the replacement belongs to another ReplicaSet.
+        return workload_of(other) == workload
+    # A StatefulSet's pod is replaced under the same name. So is a static pod, whose owner is its node.
+    if kind in ("StatefulSet", "Node"):
+        return False
+    return (
+        any(owner.controller and owner in other.owner_references for owner in pod.owner_references)
+        and (kind != "DaemonSet" or other.node_name == pod.node_name)
+        and other.labels.get(JOB_INDEX_LABEL) == pod.labels.get(JOB_INDEX_LABEL)
     )

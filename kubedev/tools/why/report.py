@@ -44,7 +44,7 @@ from kubedev.tools.why.json_values import (
     shortage_to_json,
     victims_to_json,
 )
-from kubedev.tools.why.kubelet_rejections import explain_rejection
+from kubedev.tools.why.kubelet_rejections import explain_rejection, find_newer_pod
 from kubedev.tools.why.new_pods import (
     bypasses_scheduler,
     send_to_kubelets,
@@ -203,10 +203,13 @@ def explain_pod(
         "findings": [],
     }
     if was_rejected(pod.phase, pod.reason):  # the JSON format calls a kubelet's rejection a "refusal"
-        rejection = explain_rejection(dump, view, pod)
+        rejection = rejection_to_json(explain_rejection(dump, view, pod))
+        latest = max((pod, *selected.identical_pods), key=lambda one: one.creation_timestamp or 0)
+        if not brief and (newer := find_newer_pod(dump, latest)):
+            rejection["newer"] = {"pod": key_of(newer), "phase": newer.phase or "Pending"}
         if pod.reason.startswith(("UnexpectedAdmissionError", "OutOf")) and not brief:
             report["findings"] = list(map(finding_to_json, check_device_plugins(dump, view, pod, ())))
-        return report | {"state": "refused", "node": pod.node_name, "refusal": rejection_to_json(rejection)}
+        return report | {"state": "refused", "node": pod.node_name, "refusal": rejection}
     if pod.node_name or pod.phase in ("Succeeded", "Failed"):
         state = pod.phase.lower() if pod.phase in ("Succeeded", "Failed") else "bound"
         if state == "bound" and bypasses_scheduler(dump, pod):

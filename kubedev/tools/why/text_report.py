@@ -310,12 +310,18 @@ class ReportFormatter:
         steps = [
             f"  {rejection['next']}",
             "  Kubernetes never restarts this pod. Save its manifest and any logs before you delete it.",
-            "  Unless a controller replaces it, create it again once the cause is fixed.",
         ]
+        if newer := rejection.get("newer"):
+            steps.append(
+                f"  Its owner has a newer pod, {newer['pod']} ({newer['phase']}), which may have replaced it."
+            )
+        else:
+            steps.append("  Unless a controller replaces it, create it again once the cause is fixed.")
+        subject = "One more copy" if newer else "A replacement"
         if rejection["replacement"]:
-            steps.append(f"  A replacement would be scheduled on {rejection['replacement']}.")
+            steps.append(f"  {subject} would be scheduled on {rejection['replacement']}.")
         elif rejection["replacement"] is not None:
-            steps.append("  A replacement would stay Pending.")
+            steps.append(f"  {subject} would stay Pending.")
         if rejection["lab"]:
             steps.append(f"  To learn more, run: kubedev lab {rejection['lab'].partition('-')[0]}")
         yield from self.format_section("What to do", steps)

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kubedev import Cluster
+from kubedev import Cluster, cluster_from
 from tests.support.why_world import GPU, dump, explain, node, pod
 
 
@@ -83,3 +83,49 @@ def test_a_resource_that_the_pod_also_requests_is_not_a_replacement(tmp_path, wa
     found = findings(explain(dump(tmp_path, birch, plugin, trainer)))
     assert "device plugin" in found
     assert (other in str(found)) != wants_both
+
+
+def owned(name, on, day, kind, owner="web-a", status=None, **metadata):
+    document = pod(name, on, status=status, gpu="1")
+    reference = {"apiVersion": "apps/v1", "kind": kind, "name": owner, "uid": owner, "controller": True}
+    document["metadata"] |= {
+        "creationTimestamp": f"2025-03-0{day}T09:00:00Z",
+        "ownerReferences": [reference] if kind else [],
+        "labels": {"pod-template-hash": owner[-1]},
+        **metadata,
+    }
+    return document
+
+
+@pytest.mark.parametrize(
+    ("kind", "changes", "is_named"),
+    [
+        ("ReplicaSet", {}, True),
+        ("ReplicaSet", {"on": "ash"}, True),
+        ("ReplicaSet", {"on": ""}, True),
+        ("ReplicaSet", {"owner": "web-b"}, True),
+        ("ReplicaSet", {"owner": "shop-a"}, False),
+        ("ReplicaSet", {"day": 2}, False),
+        ("ReplicaSet", {"namespace": "other"}, False),
+        ("ReplicaSet", {"status": {"phase": "Failed"}}, False),
+        ("ReplicaSet", {"deletionTimestamp": "2025-03-04T09:00:00Z"}, False),
+        ("Job", {"status": {"phase": "Succeeded"}}, True),
+        ("Job", {"owner": "web-b"}, False),
+        ("Job", {"labels": {"batch.kubernetes.io/job-completion-index": "1"}}, False),
+        ("DaemonSet", {}, True),
+        ("DaemonSet", {"on": "ash"}, False),
+        ("StatefulSet", {}, False),
+        ("Node", {}, False),
+        ("", {}, False),
+    ],
+)
+def test_a_newer_pod_is_named_if_it_may_have_replaced_a_rejected_one(tmp_path, kind, changes, is_named):
+    leftover = owned(
+        "leftover", "birch", 2, kind, status={"phase": "Failed", "reason": "UnexpectedAdmissionError"}
+    )
+    other = owned("successor", **{"on": "birch", "day": 3, "kind": kind, **changes})
+    path = dump(tmp_path, node("ash", gpu="1"), node("birch", gpu="1"), leftover, other)
+    expected = {"pod": "default/successor", "phase": other["status"]["phase"]} if is_named else None
+    assert explain(path, "leftover")["refusal"].get("newer") == expected
+    advice = str(cluster_from(path).why("leftover")).partition("What to do")[2]
+    assert ("successor" in advice) == is_named
