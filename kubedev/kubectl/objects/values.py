@@ -2,9 +2,10 @@
 
 import dataclasses
 from collections.abc import Mapping
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import Any
 
+from kubedev.api._time import EPOCH, timestamp
 from kubedev.api.quantity import Quantity
 from kubedev.api.selectors import PREFERRED, REQUIRED, NodeAffinity, NodeSelectorTerm
 
@@ -20,9 +21,6 @@ __all__ = [
 ]
 
 Json = dict[str, Any]
-
-EPOCH = datetime(2025, 1, 1, tzinfo=UTC).timestamp()
-"""The Unix time at which the simulated clock reads zero."""
 
 IRREGULAR_JSON_NAMES = {"host_ip": "hostIP", "required": REQUIRED, "preferred": PREFERRED}
 """The JSON names that aren't just the Python name in camelCase."""
@@ -44,17 +42,6 @@ FREE_FORM_FIELDS = frozenset(
     ("labels", "annotations", "nodeSelector", "matchLabels", "parameters", "attributes", "data")
 )
 """Fields whose keys the user chooses. Empty values inside them are meaningful, so `without_empty` keeps them."""
-
-
-def timestamp(seconds: float | None) -> str | None:
-    """Format a time on the simulated clock as an RFC 3339 timestamp.
-
-    A value of 10^9 or more is a real Unix time from a manifest, so it isn't shifted by `EPOCH`.
-    """
-    if seconds is None:
-        return None
-    moment = min(seconds + EPOCH if seconds < 1e9 else seconds, 253402300799)  # the end of the year 9999
-    return datetime.fromtimestamp(moment, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def parse_timestamp(stamp: str) -> float:

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from kubedev.api._time import timestamp
 from kubedev.api._words import format_count
 from kubedev.api.objects import Pod
 from kubedev.api.selectors import Taint
@@ -86,12 +87,15 @@ def describe_eviction(eviction: Mapping[str, Any], priority: int) -> str:
 
 def describe_deadline(pods: Sequence[Pod]) -> str:
     """Say when some terminating pods should be gone. A deletion timestamp includes the grace period."""
-    from kubedev.kubectl.objects.values import timestamp  # kubectl is slow to import
-
     first = min(pods, key=lambda pod: pod.deletion_timestamp or 0)
+    last = max(pods, key=lambda pod: pod.deletion_timestamp or 0)
+    earliest, latest = timestamp(first.deletion_timestamp), timestamp(last.deletion_timestamp)
+    advice = f"waiting may not help, so check the kubelet and the container runtime on {first.node_name}"
+    if earliest == latest:
+        return f"The deadline for {first.name} to exit is {earliest}. If that is long past, {advice}."
     return (
-        f"The deadline for {first.name} to exit is {timestamp(first.deletion_timestamp)}. If that is long past, "
-        f"waiting may not help, so check the kubelet and the container runtime on {first.node_name}."
+        f"Their deadlines to exit range from {earliest} for {first.name} to {latest} for {last.name}. "
+        f"If a deadline is long past, {advice}."
     )
 
 

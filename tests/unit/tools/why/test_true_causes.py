@@ -1,6 +1,8 @@
 """A report blames only what the dump shows to be at fault."""
 
 import json
+import subprocess
+import sys
 
 import pytest
 
@@ -68,6 +70,20 @@ def test_a_terminating_holder_comes_with_its_deadline(tmp_path, status):
     report = json.dumps(explain(dump(tmp_path, node("birch", gpu="1"), holder, trainer)))
     assert "2025-03-04T09:00:00Z" in report
     assert "finalizer" not in report
+
+
+@pytest.mark.parametrize("status", [{}, {"nominatedNodeName": "birch"}])
+def test_the_first_and_last_deadlines_are_given_without_importing_kubectl(tmp_path, status):
+    deadlines = [f"2025-03-04T{hour}:00:00Z" for hour in (12, 10, 11)]
+    holders = [pod(f"sweep-{number}", "birch", gpu="1") for number in range(3)]
+    for holder, deadline in zip(holders, deadlines, strict=True):
+        holder["metadata"]["deletionTimestamp"] = deadline
+    trainer = pod("trainer", spec={"priority": 5}, status=status, gpu="3")
+    path = dump(tmp_path, node("birch", gpu="3"), *holders, trainer)
+    command = [sys.executable, "-X", "importtime", "-m", "kubedev", "why", path, "trainer"]
+    done = subprocess.run(command, capture_output=True, text=True)
+    assert [deadline in done.stdout for deadline in deadlines] == [True, True, False]
+    assert "kubedev.kubectl" not in done.stderr
 
 
 @pytest.mark.parametrize("capacity", ["0", "2"])
