@@ -532,6 +532,26 @@ def test_no_kernel_starts_after_the_signal_handler_has_cleaned_up(sandbox: Sandb
     assert (list(sandbox.temporary.iterdir()), folders_of(process.pid)) == ([], [])
 
 
+SIGNAL_DURING_PROBE = """
+import os, signal, sys
+from kubedev.__main__ import main
+def interrupt(event, arguments):
+    if event == "os.remove" and os.path.dirname(arguments[0]) == os.environ["TMPDIR"]:
+        signal.raise_signal(signal.SIGINT)
+sys.addaudithook(interrupt)
+main(sys.argv[1:])
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["run", "slides", "lab --no-browser"])
+def test_signal_while_python_probes_the_temporary_folder(sandbox: Sandbox, command: str) -> None:
+    """The first `tempfile.gettempdir()` holds a lock while it writes and removes a file."""
+    line = [sys.executable, "-c", SIGNAL_DURING_PROBE, *command.split(), sandbox.notebook("good", "1").name]
+    result = subprocess.run(line, cwd=sandbox.folder, env=sandbox.environment(), timeout=30)
+    assert (result.returncode, list(sandbox.temporary.iterdir())) == (130, [])
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 @pytest.mark.parametrize("command", ["run", "slides", "lab"])
