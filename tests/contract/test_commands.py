@@ -572,10 +572,6 @@ def test_interrupted_notebook_command_leaves_nothing_behind(
         assert process.returncode in (0, 130, -number)
         assert out.strip().splitlines()[-1:] in ([], ["Stopped."]) or command == "lab"
         assert sorted(path.name for path in sandbox.folder.iterdir()) == ["long.ipynb"]
-        # A kernel that is killed inside tempfile.gettempdir() can't remove the file that probes the folder.
-        for probe in sandbox.temporary.glob("????????"):
-            if probe.is_file() and probe.read_bytes() in (b"", b"blat"):
-                probe.unlink()
         assert list(sandbox.temporary.iterdir()) == []
         assert folders_of(process.pid) == []
 
