@@ -129,11 +129,11 @@ def exit_on_signals(message: str = "") -> None:
             os.write(1, f"{text}\n".encode() if message else b"")
         os._exit(130)
 
-    # The first call of gettempdir() holds a lock that the handler needs, so signals must wait until it returns.
+    # The first call to gettempdir() holds a lock that the handler needs, so signals must wait until it returns.
     delayed: list[int] = []
     for number in STOP_SIGNALS:
         signal.signal(number, lambda received, _: delayed.append(received))
-    with suppress(OSError):  # A command reports this later, if it needs the folder.
+    with suppress(OSError):  # Some commands work without a temporary folder.
         tempfile.gettempdir()
     for number in STOP_SIGNALS:
         signal.signal(number, clean_up_and_exit)
