@@ -8,7 +8,6 @@ import json
 import re
 import shutil
 import sys
-import tempfile
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -33,6 +32,7 @@ from kubedev.tools.notebooks import (
 )
 from kubedev.tools.originals import keep_originals
 from kubedev.views.texts import ui_text
+from kubedev.wire.temp_dirs import temp_folder
 
 __all__ = [
     "FINGERPRINTS_FILE",
@@ -97,7 +97,7 @@ def prepare_student_copy(folder: Path, *, mine: bool = False) -> Path:
     folder = folder.resolve()
     if folder.is_relative_to(packaged_labs_dir()) or (mine and folder.is_relative_to(work_folder())):
         raise OSError(ui_text("lab.student-in-source", folder=folder))
-    with tempfile.TemporaryDirectory(prefix="kubedev-") as temp_dir:
+    with temp_folder() as temp_dir:
         without_notes = Path(temp_dir) / "labs"
         ignore = shutil.ignore_patterns(*INSTRUCTOR_ONLY_PATTERNS, "__pycache__")
         shutil.copytree(packaged_labs_dir(), without_notes, ignore=ignore)

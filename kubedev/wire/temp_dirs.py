@@ -10,13 +10,17 @@ The ID in a folder's name is only there for people to read.
 Windows can't lock folders, so on Windows a process removes only its own folders.
 """
 
+import atexit
 import os
 import re
 import shutil
 import socket
 import stat
 import sys
-from contextlib import suppress
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from functools import cache
 
 __all__ = ["MAX_FOLDER_NAME_LENGTH", "create_temp_folder", "remove_abandoned_folders", "remove_folder"]
 
@@ -32,6 +36,24 @@ _own_folders: dict[str, tuple[int, int | None]] = {}
 
 The process ID is needed because a child process inherits this table after `os.fork`.
 """
+
+
+@contextmanager
+def temp_folder() -> Iterator[str]:
+    """Yield a new folder in TMPDIR, and remove it afterward."""
+    path = create_temp_folder(tempfile.gettempdir())
+    try:
+        yield path
+    finally:
+        remove_folder(path)
+
+
+@cache
+def folder_until_exit() -> str:
+    """Return a folder in TMPDIR that is removed when Python exits."""
+    path = create_temp_folder(tempfile.gettempdir())
+    atexit.register(remove_folder, path)
+    return path
 
 
 def create_temp_folder(base: str) -> str:

@@ -7,12 +7,11 @@ import sys
 import textwrap
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import cache
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 from kubedev.api.names import is_extended_resource_name
 from kubedev.deviceplugin.custom_plugin_source import program_source
+from kubedev.wire.temp_dirs import folder_until_exit
 
 __all__ = ["Package", "package"]
 
@@ -107,7 +106,7 @@ def package(main: Callable[[], object], resource: str, folder: str | Path | None
         "Dockerfile": _DOCKERFILE,
         "daemonset.yaml": _DAEMON_SET.format(name=name, resource=resource),
     }
-    target = Path(_temporary_folder().name, main.__name__) if folder is None else Path(folder)
+    target = Path(folder_until_exit(), main.__name__) if folder is None else Path(folder)
     target = target.expanduser().absolute()
     if folder is not None:
         for file, text in files.items():
@@ -117,11 +116,6 @@ def package(main: Callable[[], object], resource: str, folder: str | Path | None
     for file, text in files.items():
         (target / file).write_bytes(text.encode())
     return Package(target, resource, files)
-
-
-@cache
-def _temporary_folder() -> "TemporaryDirectory[str]":
-    return TemporaryDirectory(prefix="device-plugin-")
 
 
 def _program(main: Callable[[], object], resource: str) -> str:

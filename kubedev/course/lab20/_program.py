@@ -7,10 +7,8 @@ import sys
 import textwrap
 from collections.abc import Callable
 from contextlib import suppress
-from functools import cache
 from itertools import count
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from types import ModuleType
 from typing import Any
 from unittest.mock import patch
@@ -28,6 +26,7 @@ from kubedev.lab.teaching.safe_call import call_safely
 from kubedev.lab.teaching.source import has_placeholder, solution_source, without_annotations
 from kubedev.wire._grpc_settings import configure_grpc
 from kubedev.wire.socket_dir import have_grpc
+from kubedev.wire.temp_dirs import folder_until_exit
 
 _FILE = "tiny_cluster.py"
 _DOCSTRING = '''"""A tiny scheduler and device manager, from lab 20 of the kubedev course.
@@ -165,7 +164,7 @@ def save(main: Callable[..., Any], path: str | Path | None = None) -> Path:
     call = f"    {main.__name__}()\n"
     code = f'{code.removesuffix(call)}    try:\n    {call}    except KeyboardInterrupt:\n        print("Stopped.")\n'
     content = f"{_DOCSTRING}\n\n{code}".encode()
-    target = Path(_temporary_folder().name, _FILE) if path is None else Path(path).expanduser()
+    target = Path(folder_until_exit(), _FILE) if path is None else Path(path).expanduser()
     if path is not None and target.exists():
         _make_room(target, content)
     target.parent.mkdir(parents=True, exist_ok=True)
@@ -218,11 +217,6 @@ def _cut(source: str, name: str) -> tuple[str, str, str]:
             start, end = min(each.lineno for each in (node, *node.decorator_list)) - 1, node.end_lineno
             return "\n".join(lines[:start]), "\n".join(lines[start:end]), "\n".join(lines[end:])
     return f"{source}\n", "", ""
-
-
-@cache
-def _temporary_folder() -> "TemporaryDirectory[str]":
-    return TemporaryDirectory(prefix="tiny-cluster-")
 
 
 def _passes(name: str, exercise: Exercise | Checklist, function: Callable[..., Any]) -> bool:

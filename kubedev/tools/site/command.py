@@ -6,7 +6,6 @@ and an *article*, which is a read-only page with the lab's text and outputs.
 
 import io
 import shutil
-import tempfile
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import redirect_stdout
@@ -23,6 +22,7 @@ from kubedev.tools.site.pages.generator import build_pages
 from kubedev.tools.site.pyodide import NotPyodideError
 from kubedev.tools.site.wheels import MissingPackageError
 from kubedev.views.texts import ui_text
+from kubedev.wire.temp_dirs import temp_folder
 
 __all__ = ["main"]
 
@@ -100,7 +100,7 @@ def build(
     if not all(map(find_spec, ("jupyterlite_core", "mkdocs", "material"))):
         raise MissingPackageError(f"the packages that build the site are not installed. {INSTALL_HINT}")
     names = _lab_names(labs)
-    with tempfile.TemporaryDirectory(prefix="kubedev-") as temp_dir:
+    with temp_folder() as temp_dir:
         scratch = Path(temp_dir)
         browser_lab = BrowserLab(scratch / "lite", pyodide)
         source = _copy_labs(scratch / "labs", student=student)

@@ -5,6 +5,7 @@ browser has no sockets or processes, so clusters simulate their plugins and cont
 """
 
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -35,6 +36,7 @@ from kubedev.tools.site.wheels import (
     resolve_dependencies,
 )
 from kubedev.views.texts import ui_text
+from kubedev.wire.temp_dirs import temp_folder
 
 __all__ = ["EXTENSIONS", "KERNEL_PLUGIN_ID", "BrowserLab"]
 
@@ -187,7 +189,9 @@ def _run_jupyterlite(labs: Path, lite: Path, out: Path, kernel: dict[str, object
     }
     (lite / "jupyter-lite.json").write_text(json.dumps(page), "utf-8")
     command = [sys.executable, "-m", "jupyterlite_core", "build", "--lite-dir", str(lite)]
-    result = subprocess.run(command, cwd=lite, capture_output=True, text=True)
+    with temp_folder() as folder:  # JupyterLite can't remove its temporary files if it's killed.
+        environment = {**os.environ, "TMPDIR": folder}
+        result = subprocess.run(command, cwd=lite, env=environment, capture_output=True, text=True)
     if result.returncode:
         raise SiteError(
             f"JupyterLite could not build the page: {(result.stdout + result.stderr).strip()[-2000:]}"

@@ -3,7 +3,6 @@
 import json
 import math
 import re
-import tempfile
 from collections.abc import Sequence
 from dataclasses import dataclass
 from html import unescape
@@ -14,6 +13,7 @@ from kubedev.tools.notebooks import atomic_write
 from kubedev.tools.slides.handout import run_browser
 from kubedev.tools.slides.talk_html import talk_html
 from kubedev.tools.slides.visuals import Slide
+from kubedev.wire.temp_dirs import temp_folder
 
 _SHEET_WIDTH, _SHEET_COLUMNS = 1920, 4
 _TOOLBARS = 150  # Even a headless browser takes the height of its toolbars out of the window.
@@ -51,7 +51,7 @@ def inspect_talk(
     If `editable` is true, a formula in a line of text is laid out as LaTeX, because a text box can't hold a picture.
     """
     rows = math.ceil(len(slides) * _SLIDES_PER_PLANNED_SLIDE / _SHEET_COLUMNS)
-    with tempfile.TemporaryDirectory(prefix="kubedev-") as folder:
+    with temp_folder() as folder:
         page, image = Path(folder) / "talk.html", Path(folder) / "sheet.png"
         html = talk_html(slides, notes=notes, footer=footer, then=("check.js", "inspect.js"))
         page.write_text(html, "utf-8", errors="replace")

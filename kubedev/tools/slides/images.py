@@ -3,7 +3,6 @@
 import base64
 import json
 import re
-import tempfile
 from collections.abc import Iterator, Sequence
 from html import unescape
 from pathlib import Path
@@ -19,6 +18,7 @@ from kubedev.tools.slides.handout import run_browser
 from kubedev.tools.slides.visuals import Chart, Figure
 from kubedev.views.drawing.colors import resolve_colors
 from kubedev.views.svg_style import style_sheet
+from kubedev.wire.temp_dirs import temp_folder
 
 __all__ = ["Format", "bare_svg", "render", "save_figures"]
 
@@ -92,7 +92,7 @@ def render(pictures: Sequence[str | Chart], image_format: Format) -> list[bytes]
 
         scripts.append(get_plotlyjs())
     scripts.append(_SCRIPT.read_text("utf-8"))
-    with tempfile.TemporaryDirectory(prefix="kubedev-") as folder:
+    with temp_folder() as folder:
         page = Path(folder) / "images.html"
         page.write_text(
             f'<!DOCTYPE html><meta charset="utf-8"><body>{"".join(map(script_tag, scripts))}', "utf-8"
