@@ -6,6 +6,7 @@ A kernel's channels are Unix sockets in a folder that other users can't access. 
 
 import os
 import signal
+import sys
 import tempfile
 import threading
 import time
@@ -42,6 +43,8 @@ KERNEL_START_LOCK = threading.RLock()
 
 The signal handler acquires it and never releases it, so that no kernel can start during the cleanup.
 """
+PROCESS_GROUPS: set[int] = set()
+"""The process groups of running browsers. Ctrl-C doesn't reach them, so the signal handler kills them."""
 SHUTDOWN_SECONDS = 20.0
 """The number of seconds that a kernel gets to stop its clusters and delete their files, even on a busy machine."""
 
@@ -118,6 +121,10 @@ def exit_on_signals(message: str = "") -> None:
         for number in STOP_SIGNALS:
             signal.signal(number, signal.SIG_IGN)
         KERNEL_START_LOCK.acquire(timeout=5)
+        if sys.platform != "win32":
+            for group in list(PROCESS_GROUPS):
+                with suppress(OSError):
+                    os.killpg(group, signal.SIGKILL)
         kill_descendants()
         for temp_file in list(TEMP_FILES):
             with suppress(OSError):

@@ -3,10 +3,11 @@
 import os
 import shutil
 import subprocess
-import tempfile
 from pathlib import Path
 
+from kubedev.tools.jupyter.kernels import private_folder
 from kubedev.tools.notebooks import atomic_write
+from kubedev.tools.slides._browser_process import run_until_done
 from kubedev.views.texts import ui_text
 
 __all__ = ["BROWSERS", "find_browser", "print_pdf", "run_browser"]
@@ -49,6 +50,8 @@ def print_pdf(deck: Path) -> Path:
         run_browser("--no-pdf-header-footer", f"--print-to-pdf={temp_file.resolve()}", url)
         if not temp_file.exists():
             raise RuntimeError(ui_text("slides.browser_failed", why="it didn't write a PDF"))
+        if not temp_file.read_bytes().rstrip().endswith(b"%%EOF"):
+            raise RuntimeError(ui_text("slides.browser_failed", why="it wrote only part of the PDF"))
     return file
 
 
@@ -57,7 +60,7 @@ def run_browser(*arguments: str) -> str:
     program = find_browser()
     if program is None:
         raise RuntimeError(ui_text("slides.no_browser", names=", ".join(BROWSERS)))
-    with tempfile.TemporaryDirectory(prefix="kubedev-", ignore_cleanup_errors=True) as profile:
+    with private_folder(set_environment=False) as profile:
         command = [
             program,
             "--headless",
@@ -70,12 +73,12 @@ def run_browser(*arguments: str) -> str:
         if hasattr(os, "geteuid") and os.geteuid() == 0:
             command.insert(1, "--no-sandbox")  # Chromium refuses to start as root without this
         try:
-            result = subprocess.run(
-                command, capture_output=True, timeout=_TIMEOUT_SECONDS, encoding="utf-8", errors="replace"
-            )
+            # A browser that is killed can't remove its own temporary files, so they go in the profile.
+            result = run_until_done(command, {**os.environ, "TMPDIR": str(profile)}, _TIMEOUT_SECONDS)
         except subprocess.TimeoutExpired as error:
             why = ui_text("run.timeout", seconds=_TIMEOUT_SECONDS)
             raise RuntimeError(ui_text("slides.browser_failed", why=why)) from error
     if result.returncode:
-        raise RuntimeError(ui_text("slides.browser_failed", why=result.stderr.strip().rpartition("\n")[2]))
+        why = result.stderr.strip().rpartition("\n")[2] or f"it exited with status {result.returncode}"
+        raise RuntimeError(ui_text("slides.browser_failed", why=why))
     return result.stdout
