@@ -243,6 +243,7 @@ ANNOTATIONS: Mapping[str, str] = {
     "gpu-memory": "name",
     "k8s.v1.cni.cncf.io/networks": "name",
     "kubernetes.io/config.mirror": "name",
+    "kubernetes.io/limit-ranger": "name",
     "linkerd.io/inject": "value",
     "openshift.io/node-selector": "name",
     "pv.kubernetes.io/bind-completed": "value",

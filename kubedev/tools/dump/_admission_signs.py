@@ -100,16 +100,19 @@ class AdmissionSigns:
 
     def _find_rewritten(self, namespace: str) -> list[tuple[str, str]]:
         """Return the pods whose requests a webhook has changed, each with the annotation that says so."""
-        keys = islice(
-            (key for key, pod in self._dump.pods.items() if pod.namespace == namespace), MAX_NEIGHBORS
-        )
-        metadata = ((key, Fields.of(self._dump.pod_documents[key]()).child("metadata")) for key in keys)
         return [
             (key, name)
-            for key, one in metadata
+            for key, annotations in sample_annotations(self._dump, namespace)
             for name in REWRITTEN_ANNOTATIONS
-            if one.child("annotations").has(name)
+            if annotations.has(name)
         ]
+
+
+def sample_annotations(dump: Dump, namespace: str) -> Iterator[tuple[str, Fields]]:
+    """Yield the key and the annotations of the first few pods in a namespace."""
+    keys = (key for key, pod in dump.pods.items() if pod.namespace == namespace)
+    for key in islice(keys, MAX_NEIGHBORS):
+        yield key, Fields.of(dump.pod_documents[key]()).child("metadata").child("annotations")
 
 
 def _requested(pod: Pod) -> list[str]:

@@ -9,15 +9,18 @@ avoid false alarms, a kind is reported only if one of its objects could change t
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from functools import cached_property
+from functools import cache, cached_property
 from typing import Any, NamedTuple
 
 from kubedev.api._words import join_words
+from kubedev.api.defaults import is_from_api_server
 from kubedev.api.field_reader import Fields
+from kubedev.api.names import CPU, MEMORY
 from kubedev.api.objects import Pod
-from kubedev.api.types.storage import PersistentVolumeClaim
+from kubedev.api.types.storage import BETA_CLASS, PersistentVolumeClaim
 from kubedev.scheduler.event_handlers import FINISHED_PHASES
 from kubedev.scheduler.plugins.volumes.pod_claims import pod_claims
+from kubedev.tools.dump._admission_signs import sample_annotations
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.kinds import KINDS, KubectlResult
 
@@ -43,6 +46,7 @@ class Inventory:
 
     def __init__(self, dump: Dump, kubectl_results: Mapping[str, KubectlResult] | None = None) -> None:
         self._dump, self._kubectl_results = dump, kubectl_results or {}
+        self._has_default_requests = cache(self._find_default_requests)
 
     def lacks(self, kind: str, namespace: str | None = None) -> bool:
         """Return whether objects of a kind may be missing. Pass a `namespace` if only that namespace matters."""
@@ -123,6 +127,8 @@ class Inventory:
                 "so it seems to cover only part of the cluster. Create the dump again with all the nodes.",
                 not fits or depends_on_other_pods(pod),
             )
+        if is_new and f"{pod.namespace}/{pod.name}" not in self._dump.server_admitted:
+            yield from self._for_defaults(pod, fits)
         for claim in pod_claims(pod):
             volume_claim = self._dump.objects.get("PersistentVolumeClaim", {}).get(
                 f"{pod.namespace}/{claim.name}"
@@ -163,7 +169,30 @@ class Inventory:
         if not is_admitted or len(admitted) > 1:  # a dry run doesn't add up the pods
             yield from self.find_gaps("ResourceQuota", "tell whether a quota applies", pod.namespace)
 
+    def _for_defaults(self, pod: Pod, fits: bool) -> Iterator[Gap]:
+        """Yield the gaps in a new pod's defaults. Most clusters set none, so other pods must show signs of them."""
+        omits_requests = any(
+            {CPU, MEMORY} - one.requests.keys() for one in (*pod.init_containers, *pod.containers)
+        )
+        if fits and omits_requests and self._has_default_requests(pod.namespace):
+            yield from self.find_gaps("LimitRange", "apply the namespace's default requests", pod.namespace)
+        if not fits and not pod.priority_class_name and self._all_have_priority_classes:
+            task = "tell whether a default priority lets the pod preempt others"
+            yield from self.find_gaps("PriorityClass", task, can_change_verdict=False)
+
+    def _find_default_requests(self, namespace: str) -> bool:
+        return any(
+            one.has("kubernetes.io/limit-ranger") for _, one in sample_annotations(self._dump, namespace)
+        )
+
+    @cached_property
+    def _all_have_priority_classes(self) -> bool:
+        names = {pod.priority_class_name for pod in self._running_pods if pod.namespace != "kube-system"}
+        return all(names) and any(not name.startswith("system-") for name in names)
+
     def _for_volume(self, claim: PersistentVolumeClaim, fits: bool) -> Iterator[Gap]:
+        if _needs_default_class(claim):
+            yield from self.find_gaps("StorageClass", "tell when the pod's volumes are bound")
         if claim.volume_name:
             volume = self._find_cluster_scoped("PersistentVolume", claim.volume_name)
             if volume is None:
@@ -171,9 +200,9 @@ class Inventory:
             elif fits and "csi" in volume.sources:
                 yield from self._for_attach_limit(volume.sources["csi"].get("driver", ""))
             return
-        storage_class = self._find_cluster_scoped("StorageClass", claim.storage_class_name or "")
+        storage_class = self._find_cluster_scoped("StorageClass", claim.storage_class)
         if storage_class is None:
-            if claim.storage_class_name:
+            if claim.storage_class:
                 yield from self.find_gaps("StorageClass", "tell when the pod's volumes are bound")
             return
         if storage_class.volume_binding_mode != "WaitForFirstConsumer":
@@ -325,6 +354,16 @@ class Inventory:
     def _volume_counts(self) -> Counter[str]:
         volumes = self._dump.of("PersistentVolume")
         return Counter(volume.sources.get("csi", {}).get("driver", "") for volume in volumes)
+
+
+def _needs_default_class(claim: PersistentVolumeClaim) -> bool:
+    """Return whether a claim is new, and its manifest names neither a StorageClass nor a volume."""
+    return (
+        claim.storage_class_name is None
+        and BETA_CLASS not in claim.annotations
+        and not is_from_api_server(claim.manifest)
+        and not Fields.of(claim.manifest).child("spec").text("volumeName")
+    )
 
 
 def _runs_on_every_node(pod: Pod) -> bool:

@@ -274,14 +274,17 @@ def find_newer_pod(dump: Dump, pod: Pod) -> Pod | None:
 
 
 def _can_replace(other: Pod, pod: Pod) -> bool:
+    owner = next((one for one in pod.owner_references if one.controller), None)
+    # A custom owner's pods may have different roles. Its API group has a dot, as for Volcano's own kind of Job.
+    if owner is None or "." in owner.api_version:
+        return False
     _, kind, _ = workload = workload_of(pod)
     if kind == "Deployment":  # After a rollout, the replacement belongs to another ReplicaSet.
         return workload_of(other) == workload
-    # A StatefulSet's pod is replaced under the same name. So is a static pod, whose owner is its node.
-    if kind in ("StatefulSet", "Node"):
-        return False
+    # A StatefulSet isn't listed, because its pod is replaced under the same name.
     return (
-        any(owner.controller and owner in other.owner_references for owner in pod.owner_references)
+        kind in ("ReplicaSet", "ReplicationController", "DaemonSet", "Job")
+        and owner in other.owner_references
         and (kind != "DaemonSet" or other.node_name == pod.node_name)
         and other.labels.get(JOB_INDEX_LABEL) == pod.labels.get(JOB_INDEX_LABEL)
     )

@@ -251,3 +251,55 @@ def test_each_taint_gets_its_own_fix_although_1_34_does_not_name_it(why):
     report = why(*nodes, pod("web"))["pods"][0]
     for team in ("research", "finance"):
         assert fix(report, "toleration", team)["node"] == team
+
+
+@pytest.fixture(params=["why", "place"])
+def what_if(request, tmp_path, capsys):
+    def run(*objects, **spec):
+        main(
+            [
+                request.param,
+                dump(tmp_path, node("worker"), *objects),
+                "-f",
+                manifest(tmp_path, **spec),
+                "--json",
+            ]
+        )
+        return json.loads(capsys.readouterr().out)
+
+    return run
+
+
+def scratch_volume(**spec):
+    return [{"name": "data", "ephemeral": {"volumeClaimTemplate": {"spec": claim(**spec)["spec"]}}}]
+
+
+def test_a_new_claim_without_a_class_needs_the_storage_classes(what_if):
+    assert "StorageClass" in what_if(volumes=scratch_volume())["uncertain"][0]
+    assert what_if(volumes=scratch_volume(storageClassName=""))["certain"]
+    assert what_if(make("StorageClass", "slow", provisioner=DRIVER), volumes=scratch_volume())["certain"]
+
+
+def test_a_stored_claim_without_a_class_shows_that_there_is_no_default(what_if):
+    stored = claim()
+    stored["metadata"]["uid"] = "1"
+    assert what_if(stored, **MOUNTS)["certain"]
+
+
+def test_limit_ranges_are_asked_for_if_another_pod_got_default_requests(what_if):
+    neighbor = pod("web", "worker")
+    assert what_if(neighbor)["certain"]
+    neighbor["metadata"]["annotations"] = {
+        "kubernetes.io/limit-ranger": "LimitRanger plugin set: cpu request"
+    }
+    assert "LimitRange" in what_if(neighbor)["uncertain"][0]
+    assert what_if(neighbor, containers=pod("new", memory="1Gi")["spec"]["containers"])["certain"]
+
+
+@pytest.mark.parametrize(
+    ("name", "is_asked"), [("batch", True), ("", False), ("system-node-critical", False)]
+)
+def test_priority_classes_are_asked_for_if_there_may_be_a_default(what_if, name, is_asked):
+    neighbor = pod("web", "worker", {"priorityClassName": name}, cpu="4")
+    report = what_if(neighbor, containers=pod("new")["spec"]["containers"])
+    assert ("PriorityClass" in str(report["missing"])) == is_asked

@@ -145,3 +145,21 @@ def test_a_newer_pod_is_named_if_it_may_have_replaced_a_rejected_one(tmp_path, k
     assert explain(path, "leftover")["refusal"].get("newer") == expected
     advice = str(cluster_from(path).why("leftover")).partition("What to do")[2]
     assert ("successor" in advice) == is_named
+
+
+@pytest.mark.parametrize(
+    ("api", "kind", "is_named"),
+    [
+        ("v1", "ReplicationController", True),
+        ("batch/v1", "Job", True),
+        ("kubeflow.org/v1", "PyTorchJob", False),
+        ("batch.volcano.sh/v1alpha1", "Job", False),
+    ],
+)
+def test_only_a_built_in_owners_pods_replace_each_other(tmp_path, api, kind, is_named):
+    rejected = {"phase": "Failed", "reason": "UnexpectedAdmissionError"}
+    pods = [owned("worker-0", "birch", 2, kind, status=rejected), owned("worker-1", "birch", 3, kind)]
+    for one in pods:
+        one["metadata"]["ownerReferences"][0]["apiVersion"] = api
+    path = dump(tmp_path, node("birch", gpu="2"), *pods)
+    assert ("newer" in explain(path, "worker-0")["refusal"]) == is_named
