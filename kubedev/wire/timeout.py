@@ -48,7 +48,7 @@ def with_timeout(seconds: float) -> Callable[[Callable[[], Any]], Any]:
             ctypes.pythonapi.PyThreadState_SetAsyncExc(
                 ctypes.c_ulong(thread.ident), ctypes.py_object(_TimeoutInterrupt)
             )
-            raise TimeoutError(f"timed out after {seconds:g} s")
+            raise TimeoutError(f"timed out after {seconds:g} s (kubedev's own limit, not the kubelet's)")
         return outcome[0]()
 
     return run

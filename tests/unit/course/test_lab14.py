@@ -5,6 +5,7 @@ import os
 import runpy
 import subprocess
 import threading
+import time
 from pathlib import Path
 
 import nbformat
@@ -288,3 +289,25 @@ def test_helpers_and_constants_are_packaged(tmp_path, capsys):
     package = lab.package(load(tmp_path, source)["main"], RESOURCE, "out")
     runpy.run_path(str(package.folder / "plugin.py"), run_name="__main__")
     assert capsys.readouterr().out == "3.0\n"
+
+
+def test_the_time_limit_of_a_served_plugin_is_named_as_kubedevs(monkeypatch):
+    class Frozen:
+        resource = "example.com/card"
+
+        def get_device_plugin_options(self):
+            return {}
+
+        def list_and_watch(self):
+            return ["c0"]
+
+        def allocate(self, device_ids):
+            while True:
+                time.sleep(0.01)
+
+    monkeypatch.setattr("kubedev.lab.run.plugins._METHOD_TIMEOUT", 5)
+    with Cluster(transport="memory") as cluster:
+        cluster.serve_plugin(Frozen())
+        cluster.apply(pod_manifest("render", {Frozen.resource: 1}))
+        assert "DeadlineExceeded" in cluster.pod("render").message
+        assert "kubedev" in cluster.pod("render").message
