@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import subprocess
 import sys
 import tempfile
 from contextlib import suppress
@@ -26,6 +27,12 @@ def _can_create_symlinks():
     return False
 
 
+def _git_works():
+    """On a Mac without the developer tools, `git` is a stub that only fails."""
+    return shutil.which("git") and subprocess.run(["git", "--version"], capture_output=True).returncode == 0
+
+
+_HAS_GIT = _git_works()
 _IS_UNIX = os.name == "posix"
 
 needs_unix_sockets = _needs("Unix sockets", have_unix_sockets())
@@ -41,9 +48,7 @@ needs_linux_programs = _needs(
 needs_ps = _needs("Unix's ps", _IS_UNIX and shutil.which("ps"))
 needs_file_locks = _needs("flock", find_spec("fcntl"))
 needs_symlinks = _needs("symbolic links", _can_create_symlinks())
-needs_git = _needs("git", shutil.which("git"))
-needs_checkout = _needs(
-    "git and a clone", shutil.which("git") and (Path(__file__).parents[2] / ".git").exists()
-)
+needs_git = _needs("git", _HAS_GIT)
+needs_checkout = _needs("git and a clone", _HAS_GIT and (Path(__file__).parents[2] / ".git").exists())
 needs_grpc = _needs("grpcio", find_spec("grpc"))
 needs_quickjs = _needs("quickjs-ng", find_spec("quickjs"))

@@ -13,6 +13,7 @@ import pytest
 
 from kubedev.wire import socket_dir
 from kubedev.wire.socket_dir import SocketDirectoryError, prepare_directory
+from kubedev.wire.transport import endpoint_name
 from tests.support.system import needs_unix_sockets
 
 pytestmark = needs_unix_sockets
@@ -36,7 +37,9 @@ def test_private_directory_has_a_short_path_and_owner_only_access(
     directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     assert stat.S_IMODE(directory.stat().st_mode) == 0o700
-    assert len(str(directory)) < 40 or not str(directory).startswith("/tmp")
+    longest = directory / endpoint_name(f"example.com/{'x' * 63}")
+    assert len(os.fsencode(longest)) <= (103 if sys.platform == "darwin" else 107)
+    listening(longest).close()
     monkeypatch.setattr(tempfile, "gettempdir", lambda: "/" + "x" * 80)
     short = socket_dir.create_private_directory()
     os.rmdir(short)
