@@ -5,7 +5,7 @@ another outcome therefore compares `state._revision` with one of these names, an
 revisions. A run that doesn't name its revision has revision 0.
 """
 
-CURRENT = 2
+CURRENT = 3
 """The revision of a new cluster."""
 
 # Revision 1 came with kubedev 0.4.0.
@@ -37,3 +37,8 @@ CLAIMED_GPUS = 2
 """A container sees the GPUs of its ResourceClaims."""
 RETURNING_CHANGE_CAUSE = 2
 """If a workload returns to an earlier template, that template keeps its change cause."""
+
+# Revision 3 came with kubedev 0.5.6.
+
+WRONG_PLUGIN_FOLDER = 3
+"""With the wrong host folder, NVIDIA's plugin logs that it serves and stops, and `ls` finds that folder empty."""

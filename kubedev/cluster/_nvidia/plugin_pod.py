@@ -75,11 +75,30 @@ def start(state: ClusterState, pod: Pod, container: ContainerState) -> ClusterSt
     if not devices:
         lines.append(("I", "main.go:416", "No devices found. Waiting indefinitely."))
     elif host_path(pod, container.name, SOCKET_DIR) != SOCKET_DIR:
-        lines.append(("E", "server.go:146", "Could not register device plugin: context deadline exceeded"))
+        lines += _failed_registration(state, next(iter(devices)))  # It doesn't try the other resources.
         lines.append(("I", "main.go:302", "Failed to start one or more plugins. Retrying in 30s..."))
     else:
         state = _with_run(state, container.node, PluginRun(key, container.attempt, config, devices))
     return _log(state, key, lines)
+
+
+def _serving_lines(resource: str) -> list[Line]:
+    return [
+        ("I", "server.go:198", f"Starting GRPC server for '{resource}'"),
+        ("I", "server.go:142", f"Starting to serve '{resource}' on {SOCKET_DIR}/{socket_name(resource)}"),
+    ]
+
+
+def _failed_registration(state: ClusterState, resource: str) -> list[Line]:
+    failure = "E", "server.go:146", "Could not register device plugin: context deadline exceeded"
+    if state._revision < _revisions.WRONG_PLUGIN_FOLDER:
+        return [failure]
+    return [
+        *_serving_lines(resource),
+        failure,
+        ("I", "server.go:167", f"Stopping to serve '{resource}' on {SOCKET_DIR}/{socket_name(resource)}"),
+        ("E", "main.go:409", "Failed to start plugin: context deadline exceeded"),
+    ]
 
 
 def is_its_program(pod: Pod, container: str) -> bool:
@@ -257,11 +276,9 @@ def log_registration(state: ClusterState, node: str, resource: str) -> ClusterSt
     run, server = current_run(state, node), state.plugins.get((node, resource))
     if run is None or server is None or server.settings is None or resource in run.registered:
         return state
-    socket = f"{SOCKET_DIR}/{socket_name(resource)}"
     failed = _failed(gpu_node(state, node), server.devices, UNHEALTHY)
     lines = [
-        ("I", "server.go:198", f"Starting GRPC server for '{resource}'"),
-        ("I", "server.go:142", f"Starting to serve '{resource}' on {socket}"),
+        *_serving_lines(resource),
         ("I", "server.go:149", f"Registered device plugin for '{resource}' with Kubelet"),
         *_xid_lines((server, device.id) for device in failed),
     ]

@@ -187,4 +187,8 @@ def run_nvidia_smi(
         memory_in_use(state, container.node),
         dict.fromkeys(container.gpu.in_use, container.gpu.memory),
     )
-    return nvidia_smi(report, View(node, container.gpu.visibility.gpus, used, load, own, cpus))
+    visible, plugin = container.gpu.visibility.gpus, state.gpu_plugins.get(container.node)
+    if plugin and plugin.container == (container.pod_uid, container.name):
+        # NVIDIA's chart lets the plugin see MIG instances, with NVIDIA_MIG_MONITOR_DEVICES.
+        visible = (*visible, *(one.id for gpu in node.gpus if gpu.id in visible for one in gpu.instances))
+    return nvidia_smi(report, View(node, visible, used, load, own, cpus))

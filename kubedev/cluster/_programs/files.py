@@ -3,8 +3,10 @@
 import posixpath
 import re
 from collections.abc import Sequence
+from pathlib import PurePosixPath
 
 from kubedev.api.objects import Pod
+from kubedev.cluster import _revisions
 from kubedev.cluster._container_config import host_path, is_from_config_map, read_file
 from kubedev.cluster._programs.device_files import FOLDER, UNKNOWN, Entry, describe_device, device_files
 from kubedev.cluster._programs.outcome import Outcome
@@ -48,7 +50,8 @@ def ls(arguments: Sequence[str], state: ClusterState, pod: Pod, container: Conta
     paths = [word for word in arguments if not word.startswith("-")]
     if not paths or not re.fullmatch("(-[1lah]+)*", flags):
         return None
-    if len(paths) == 1 and (files := _folder(paths[0], state, pod, container)):
+    files = _folder(paths[0], state, pod, container)
+    if len(paths) == 1 and (files or _is_wrong_plugin_folder(paths[0], state, pod, container.name)):
         if "a" in flags:
             files |= dict.fromkeys((".", ".."), FOLDER)
         header = "total 0\n" if "l" in flags else ""
@@ -71,7 +74,20 @@ def _would_be_known(path: str, state: ClusterState, pod: Pod, name: str) -> bool
     if posixpath.normpath(path) == SOCKET_DIR:
         return host_path(pod, name, path) is None
     is_gpu_file = bool(state.gpu_nodes and re.fullmatch(r"/dev/nvidia[\d*?\[\]-]*|/dev/nvidiactl", path))
-    return is_gpu_file or host_path(pod, name, posixpath.dirname(path)) == SOCKET_DIR
+    folder = posixpath.dirname(path)
+    return (
+        is_gpu_file
+        or host_path(pod, name, folder) == SOCKET_DIR
+        or _is_wrong_plugin_folder(folder, state, pod, name)
+    )
+
+
+def _is_wrong_plugin_folder(path: str, state: ClusterState, pod: Pod, name: str) -> bool:
+    """Return whether `path` is the plugin folder, but mounted from an unrelated host folder, which counts as empty."""
+    if state._revision < _revisions.WRONG_PLUGIN_FOLDER or posixpath.normpath(path) != SOCKET_DIR:
+        return False
+    source = host_path(pod, name, path)
+    return bool(source and not PurePosixPath(SOCKET_DIR).is_relative_to(source))
 
 
 def _listing(files: dict[str, Entry], flags: str) -> str:

@@ -79,7 +79,7 @@ def copied_manifests() -> Scenario:
                 "Follow the GPUs from the plugin to the pod. Did the plugin register? What does the node report? "
                 "What do the pod's events say?",
                 "Read the plugin's log, and then look at what its pod mounts.\n\n"
-                "```\n%kubectl -n kube-system logs ds/nvidia-device-plugin --tail 3\n"
+                "```\n%kubectl -n kube-system logs ds/nvidia-device-plugin --tail 6\n"
                 "%kubectl -n kube-system describe ds nvidia-device-plugin\n```",
                 *hints_while(
                     _mounts_the_wrong_directory,

@@ -215,6 +215,12 @@ def _recreate(request: int, limit: int = 0) -> Callable[[Cluster], object]:
     return lambda tonight: tonight.kubectl("apply --force -f -", json.dumps(manifest))
 
 
+def _start_tonight() -> Cluster:
+    cluster = start_node(PODS, name="tonight")
+    cluster.advance(60)  # The kubelet needs a few eviction checks before there is a memory timeline.
+    return cluster
+
+
 def next_night() -> Scenario:
     """Have the student change `trainer` so that it is no longer the first pod to be evicted."""
 
@@ -238,7 +244,7 @@ def next_night() -> Scenario:
         tonight.kubectl("apply --force -f -", stdin=manifest)
 
     return Scenario(
-        start=lambda: start_node(PODS, name="tonight"),
+        start=_start_tonight,
         goals=[
             keeps_running("The other four pods are still running.", NEIGHBORS),
             Goal("`trainer` is running with a GPU.", _has_gpu),

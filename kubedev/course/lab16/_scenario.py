@@ -31,6 +31,7 @@ def _start() -> Cluster:
     cluster.label("nvidia.com/mig.config=all-balanced")
     cluster.apply(deployment("notebook", {_SMALL: 1}, "8Gi", replicas=4))
     cluster.apply(deployment("chatbot", {_MEDIUM: 1}, "30Gi"))
+    cluster.advance(360)  # The kubelet keeps a dead plugin's capacity for five minutes.
     return cluster
 
 

@@ -14,6 +14,7 @@ from kubedev.api.objects import Pod
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.cluster._nvidia import smi
 from kubedev.cluster._nvidia.queries import guess_about_image
+from kubedev.cluster._nvidia.runtime import VARIABLE
 from kubedev.cluster._programs.device_files import has_nodes_files
 from kubedev.cluster._programs.environment import environment
 from kubedev.cluster._programs.files import CGROUP_FILES, CGROUP_ROOT
@@ -37,8 +38,8 @@ RFC_3339 = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)"
 ABOUT_GPUS = re.compile("nvidia|gpu-workload|vectorAdd|ls .{0,20}/dev", re.IGNORECASE)
 EXEC_USAGE = (
     "The simulated containers have no image. They know env, printenv, echo, hostname, date, sh -c 'SIMPLE SCRIPT', "
-    f"ls for /dev and the device plugin folder, and cat {CGROUP_ROOT}FILE, where FILE is one of "
-    f"{', '.join(CGROUP_FILES)}. A cluster with GPUs, such as Cluster(gpus=4), also has nvidia-smi, and cat for a "
+    f"ls for /dev and the kubelet's device plugin folder, and cat {CGROUP_ROOT}FILE, where FILE is one of "
+    f"{', '.join(CGROUP_FILES)}. A cluster that was created with Cluster(gpus=N) also has nvidia-smi, and cat for a "
     "file from a ConfigMap. You can add | grep TEXT at the end, outside any quotes."
 )
 
@@ -169,7 +170,7 @@ def _run(words: list[str], state: ClusterState, pod: Pod, container: ContainerSt
     try:
         code, done = run_now(words, state, pod, container)
     except NotUnderstoodError as error:
-        hint = smi.USAGE if state.gpu_nodes and re.match(r"\S*nvidia-smi [^|]*$", str(error)) else EXEC_USAGE
+        hint = _usage_hint(str(error), state, pod, container)
         raise KubectlError(f"error: kubedev's kubectl exec can't run {error}", hint) from None
     out = "".join(outcome.out for call, outcome in done if call.logged[0])
     err = "".join(outcome.err for call, outcome in done if call.logged[1])
@@ -192,6 +193,19 @@ def _run(words: list[str], state: ClusterState, pod: Pod, container: ContainerSt
         if logs_err:
             output += outcome.err
     return output
+
+
+def _usage_hint(command: str, state: ClusterState, pod: Pod, container: ContainerState) -> str:
+    """Say what to run in place of a command that isn't simulated."""
+    if state.gpu_nodes:
+        return smi.USAGE if re.match(r"\S*nvidia-smi [^|]*$", command) else EXEC_USAGE
+    if not re.match(r"\S*nvidia-smi\b", command):
+        return EXEC_USAGE
+    program = f"printenv {VARIABLE}" if VARIABLE in environment(pod, container)[0] else "env"
+    return (
+        "This cluster simulates devices only as IDs, without the NVIDIA driver that Cluster(gpus=4) has. To see what "
+        f"the container was given, run: kubectl -n {pod.namespace} exec {pod.name} -c {container.name} -- {program}"
+    )
 
 
 def _doubts(done: list[tuple[Call, Outcome]], pod: Pod, container: ContainerState) -> Iterator[str]:
