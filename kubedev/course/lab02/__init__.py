@@ -245,8 +245,8 @@ def kubelet_restart() -> Question:
     return Question(
         "What happens to the number of allocatable GPUs?",
         context=(
-            "Your plugin has registered once, and its four GPUs are healthy. Now an upgrade restarts the kubelet. "
-            "The plugin keeps running, and you leave it alone."
+            "Unlike NVIDIA's plugin, this one registers only when it starts. Its four GPUs are healthy. "
+            "Now an upgrade restarts the kubelet. The plugin keeps running, and you leave it alone."
         ),
         choices=[
             Choice(

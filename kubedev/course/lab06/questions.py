@@ -16,7 +16,7 @@ from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Choice, Cluster, Question
 from kubedev.views.diagrams.numa.lattice import draw_lattice
 from kubedev.views.diagrams.numa.machine import read_hardware
-from kubedev.views.drawing import Canvas, Diagram
+from kubedev.views.drawing import Canvas, Diagram, Icon
 
 __all__ = ["after_the_rejection", "cpus_and_three_gpus", "start_busy_cluster", "three_gpus"]
 
@@ -25,6 +25,12 @@ def _draw_answer(machine: Machine, title: str, **request: int) -> Diagram:
     canvas = Canvas(QUESTION_WIDTH)
     hints = machine.hints(**request)[::-1]  # CPUs first
     draw_lattice(canvas, QUESTION_WIDTH, 226, read_hardware(machine.kubelet), hints)
+    if len(hints) > 1:  # A divided circle has no room to name its symbols.
+        key: dict[Icon, str] = {"star": "preferred", "check": "fits, not preferred", "cross": "too few"}
+        for row, (icon, meaning) in enumerate(key.items()):
+            with canvas.unit():
+                canvas.icon(8, 10 + 20 * row, icon, scale=0.7)
+                canvas.text(20, 10 + 20 * row, meaning, size=13, color="muted")
     return Diagram(canvas, title)
 
 
@@ -50,8 +56,8 @@ def three_gpus() -> Question:
         ],
         answer=tuple(policy for policy in POLICIES if not machine.decide(policy, gpu=3).admit),
         explanation=(
-            "**`restricted` lets a pod span NUMA nodes if it has to.** Three GPUs can't fit "
-            "on one NUMA node, so {0, 1} is preferred. `single-numa-node` will never admit this pod on this machine."
+            "**`restricted` admits this pod, because {0, 1} is preferred.** Three GPUs need two NUMA nodes even on "
+            "this idle machine, so `single-numa-node` will never admit the pod here."
         ),
         after=_draw_answer(machine, "The only hint is {0, 1}, and it is preferred", gpu=3),
     )

@@ -53,7 +53,7 @@ def allocatable_after_a_restart() -> Question:
     return Question(
         "How many GPUs does the new kubelet report as allocatable?",
         context=(
-            "The kubelet restarts and reads its checkpoint, which lists the node's four GPUs. "
+            "The node has four healthy GPUs. Then the kubelet restarts and reads its checkpoint, which lists all four. "
             "The plugin hasn't registered with the new kubelet yet. Allocatable is what the node offers to pods."
         ),
         data=draw_node_devices(
@@ -72,6 +72,12 @@ def allocatable_after_a_restart() -> Question:
         explanation=(
             "**The kubelet doesn't trust its old device list.** A GPU could have failed or been removed in the "
             "meantime, so allocatable is 0 until the plugin sends a new list."
+        ),
+        after=(
+            "After the restart\n\n"
+            f"Held by trainer:      {', '.join(restart.restored.allocated)}\n"
+            f"Known to be healthy:  {', '.join(restart.restored.healthy) or 'none'}\n"
+            f"Allocatable:          {restart.restored.allocatable}"
         ),
     )
 
@@ -124,14 +130,16 @@ def plugin_returns() -> Question:
         cluster.advance(20)
         cluster.start_plugin(GPU, devices=4)
         cluster.advance(600)
-        phase = cluster.pod("trainer").phase
+        phase, pods_later = cluster.pod("trainer").phase, cluster.kubectl("get pods")
     return Question(
         "What is the state of `trainer` ten minutes later?",
         context=(
+            "The kubelet has rejected `trainer`, which now has the error status `Unknown`. "
             "The plugin starts 20 seconds after the reboot and reports four healthy GPUs. "
             "`trainer` has the default `restartPolicy: Always`."
         ),
         data=pods,
+        after=pods_later,
         choices=[
             Choice(
                 "Running",
@@ -147,8 +155,8 @@ def plugin_returns() -> Question:
         ],
         answer=phase,
         explanation=(
-            "**A rejection is final.** The kubelet sets the pod's phase to `Failed`, and a `Failed` pod never runs "
-            "again. Someone has to create a new pod."
+            "**A rejection is final, so `trainer` still shows `Unknown`.** The kubelet sets the pod's phase to "
+            "`Failed`, and a `Failed` pod never runs again. Someone has to create a new pod."
         ),
     )
 
@@ -219,7 +227,8 @@ def corrupted_checkpoint() -> Question:
         trainer_gpus = set(cluster.devices_of("trainer"))
         cluster.restart_kubelet(checkpoint=corrupt_checkpoint(cluster.checkpoint()))
         cluster.apply(pod_manifest("notebook", {GPU: 2}))
-        shared = bool(trainer_gpus & set(cluster.devices_of("notebook")))
+        notebook_gpus = set(cluster.devices_of("notebook"))
+        shared = bool(trainer_gpus & notebook_gpus)
         outcome = cluster.pod("trainer").phase, cluster.pod("notebook").phase, shared
     return Question(
         "What can happen to the two pods?",
@@ -245,5 +254,10 @@ def corrupted_checkpoint() -> Question:
         explanation=(
             "**The kubelet logs the problem and starts with no allocations.** It considers all four GPUs free, "
             "and in this simulation it gives d0 and d1 to `notebook` while `trainer` is still using them."
+        ),
+        after=(
+            "After the restart\n\n"
+            f"trainer still uses:  {', '.join(sorted(trainer_gpus))}\n"
+            f"notebook gets:       {', '.join(sorted(notebook_gpus))}"
         ),
     )

@@ -135,7 +135,7 @@ def _draw_card(canvas: Canvas, layout: Layout, added: int | None) -> None:
 
 
 def _draw_positions(canvas: Canvas, used: set[int], profile: str, added: int | None) -> None:
-    canvas.paragraph(20, 286, 84, "Legal positions", bold=True)
+    canvas.paragraph(20, 286, 84, "Slices it would need", bold=True)
     x: float
     for start in PROFILES[profile].starts:
         slices, chosen = _slices(start, profile), start == added

@@ -47,7 +47,8 @@ def under_runc() -> Question:
     return Question(
         "What happens to `trainer`?",
         context=(
-            "A node's default runtime is runc, and its plugin offers four GPUs. `trainer` requests one of them and "
+            "A node's default runtime is runc. Its plugin runs under `nvidia`, offers four GPUs, and sets the "
+            "variable. `trainer` requests one of them and "
             "names no runtime class."
         ),
         choices=[

@@ -11,7 +11,7 @@ from kubedev.cluster._nvidia.hardware import NVIDIA
 from kubedev.cluster._nvidia.runtime import CDI_KIND, VARIABLE, Visibility, visible_gpus
 from kubedev.lab import Step
 from kubedev.views.diagrams.device_flow import count_of
-from kubedev.views.drawing import Box, Canvas, Color, Diagram, Icon, Table
+from kubedev.views.drawing import Box, Canvas, Color, DeviceMark, Diagram, Icon, Table
 
 GPUS = ("d0", "d1", "d2", "d3")
 _FILES = "Driver files"
@@ -135,8 +135,10 @@ def _draw(case: ContainerCase, seen: Collection[str], stage: int) -> Canvas:
     canvas, result = Canvas(height=490 if case.manifest else 410), case.decide()
     allocated = case.allocated if stage >= _PLUGIN_STAGE else []
     canvas.panel(_NODE.x, _NODE.y, _NODE.width, _NODE.height, "On the node", icon="node")
+    marks: dict[str, DeviceMark] = {GPUS[-1]: "other"} if case.neighbor else {}
+    marks |= dict.fromkeys(allocated, "taken")
     for gpu in GPUS:
-        _draw_gpu(canvas, 18, gpu, gpu in allocated)
+        _draw_gpu(canvas, 18, gpu, marks.get(gpu, "free"))
         holder, ink = ("trainer", "accent") if gpu in allocated else ("free", "muted")
         holder = case.neighbor if case.neighbor and gpu == GPUS[-1] else holder
         canvas.text(102, _ROWS[gpu], holder, color=ink, bold=gpu in allocated)
@@ -171,7 +173,7 @@ def _draw(case: ContainerCase, seen: Collection[str], stage: int) -> Canvas:
             canvas.text(_CONTAINER.cx, 157, f"set by {setter}", size=13, color="muted", anchor="middle")
     for name in _ROWS:
         if result.driver if name == _FILES else name in seen:
-            _draw_arrival(canvas, name, name in allocated)
+            _draw_arrival(canvas, name, marks.get(name, "free"))
         elif name in allocated or (name == _FILES and allocated):
             _draw_blocked(canvas, name)
     with canvas.aside():
@@ -179,13 +181,14 @@ def _draw(case: ContainerCase, seen: Collection[str], stage: int) -> Canvas:
     return canvas
 
 
-def _draw_gpu(canvas: Canvas, x: float, gpu: str, allocated: bool) -> None:
+def _draw_gpu(canvas: Canvas, x: float, gpu: str, mark: DeviceMark) -> None:
+    allocated = mark == "taken"
     y, color = _ROWS[gpu], "accent" if allocated else "edge"
     with canvas.unit():
         canvas.rect(x + 12, y + 16, 36, 6, fill="line", radius=2)
         canvas.rect(x, y - 18, 72, 36, fill="accent-soft" if allocated else "card", stroke=color, radius=5)
         canvas.path("M-4 -20h4v42", stroke=color, stroke_width=1.8, at=(x, y))
-        canvas.device(x + 20, y, gpu, "taken" if allocated else "free", size=26)
+        canvas.device(x + 20, y, gpu, mark, size=26)
         canvas.circle(x + 53, y, 12, stroke=color, stroke_width=1.2)
         for scale in (1, -1):
             blades = "M0 0Q7 0 7 7M0 0Q4 6 -3 9M0 0Q-4 6 -9 2"
@@ -269,7 +272,7 @@ def _draw_band(canvas: Canvas, y: float, end: float) -> None:
                 canvas.path("M-4 -6l7 6l-7 6", stroke="accent", stroke_width=2, at=(x, y))
 
 
-def _draw_arrival(canvas: Canvas, name: str, allocated: bool) -> None:
+def _draw_arrival(canvas: Canvas, name: str, mark: DeviceMark) -> None:
     y, left = _ROWS[name], _CONTAINER.x
     _draw_band(canvas, y, left + 2)
     canvas.path(f"M{left + 1} {y - 14}L{left + 15} {y}L{left + 1} {y + 14}Z", fill="accent-flow")
@@ -277,7 +280,7 @@ def _draw_arrival(canvas: Canvas, name: str, allocated: bool) -> None:
         canvas.icon(left + 40, y, "file", color="muted")
         canvas.text(left + 64, y, "libraries, nvidia-smi")
     else:
-        _draw_gpu(canvas, left + 26, name, allocated)
+        _draw_gpu(canvas, left + 26, name, mark)
         canvas.text(left + 112, y, f"/dev/nvidia{GPUS.index(name)}", size=13, mono=True)
 
 

@@ -156,7 +156,8 @@ def _draw_timeline(
             canvas, _TIME_X + start * width, (end - start) * width, holder, colors[holder.job], label, lane
         )
     canvas.line((_TIME_X, bottom + 10), (_TIME_END, bottom + 10), arrow=True)
-    canvas.text(_TIME_X, bottom + 28, "Time", size=13, color="muted")
+    axis = f"Time (each bar is {count_of(run.jobs[0].gpus_per_pod, 'GPU')})"
+    canvas.text(_TIME_X, bottom + 28, axis, size=13, color="muted")
     finished = run.moments[-1].finished
     ending = "Both jobs finish." if len(finished) == len(run.jobs) else "Neither job ever finishes."
     canvas.text(

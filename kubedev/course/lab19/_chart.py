@@ -3,7 +3,7 @@
 import re
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import networkx as nx
 
@@ -71,7 +71,7 @@ CAUSES = {
     "vanished": Cause(
         "Capacity is too low, such as 7 on an 8-GPU node",
         "A GPU has vanished",
-        "Check the node's hardware. See page 2.",
+        "Check the hardware. See page 2.",
         "",
     ),
     "unhealthy": Cause(
@@ -214,7 +214,8 @@ def _on_slides(
     box = _status(slide, command.right - 162, command.y - 40 - 9 * len(status), status)
     slide.arrow((command.cx, box.bottom), (command.cx, command.y - 2))
     for index, cause in enumerate(causes):
-        _cause(slide, command, _SIGN_X, top + row * index, cause)
+        advice = cause.advice.replace("page 2", "the handout")  # A slide has no second page.
+        _cause(slide, command, _SIGN_X, top + row * index, replace(cause, advice=advice))
     return replaced_on_slides(canvas, slide, " ".join(status))
 
 

@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from typing import Any
 
+from kubedev.api._words import format_count
 from kubedev.course import load_lesson
 from kubedev.course.lab20._program import describe_authors
 from kubedev.course.lab20._rules import Account, explain
@@ -46,9 +47,8 @@ def compare(pod_class: type, kubelet_class: type, settle: Callable[..., Any], st
         + describe_authors(kubelet_class, settle)
     )
     example = _table("Story 1", explain(tellings[0]))
-    return Diagram(
-        _draw_verdicts(stories), "The program agrees with kubedev in every story", caption, tables=[example]
-    )
+    title = f"The program agrees with kubedev in {format_count(stories, 'random test')}"
+    return Diagram(_draw_verdicts(stories), title, caption, tables=[example])
 
 
 def _compare_registration(program: Program) -> Account | None:

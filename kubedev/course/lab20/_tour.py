@@ -88,9 +88,11 @@ def _draw(step: int) -> Diagram:
         if first_step <= step:
             start, end = boxes[sender], boxes[receiver]
             xs = (start.right, end.x) if start.x < end.x else (start.x, end.right)
-            canvas.arrow(
-                (xs[0], y), (xs[1], y), label=label, color="accent" if first_step == step else "edge"
-            )
+            if first_step == step:  # On such a short arrow, the label would cover the arrowhead.
+                canvas.arrow((xs[0], y), (xs[1], y), color="accent")
+                canvas.pill(sum(xs) / 2, y - 20, label)
+            else:
+                canvas.arrow((xs[0], y), (xs[1], y), label=label)
             graph.add_edge(sender, receiver, label=label)
     table = tuple((name, lab, component) for name, (lab, component, _) in shown.items())
     _, title, caption = _STEPS[step]

@@ -44,6 +44,7 @@ def chart_timeline(timeline: ResourceRecord) -> Figure:
         paper_bgcolor=colors["ground"],
         plot_bgcolor=colors["ground"],
         margin={"l": 70, "r": 20, "t": 60, "b": 70},
+        modebar={"orientation": "v"},  # A horizontal toolbar would cover a long title.
         width=900,
         height=380,
     )

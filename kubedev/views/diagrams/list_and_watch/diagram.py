@@ -11,7 +11,7 @@ import math
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass
-from itertools import groupby
+from itertools import groupby, pairwise
 
 from kubedev.api.messages import HEALTHY
 from kubedev.views.diagrams.list_and_watch.record import Moment, ResourceRecord, device_labels
@@ -42,7 +42,9 @@ class _Span:
 
 def draw_timeline(timeline: ResourceRecord, title: str = "", caption: str = "") -> Diagram:
     """Draw a timeline. Large device lists are drawn as counts, and devices with the same history share a row."""
-    moments, canvas = timeline.moments, Canvas()
+    # After a kubelet restart, the end of the grace period has no devices to remove, so it isn't drawn.
+    later = (now for before, now in pairwise(timeline.moments) if now.kind != "removed" or before.health)
+    moments, canvas = [timeline.moments[0], *later], Canvas()
     start = moments[0].at
     # If the latest event is very recent, extend the time axis past the present to make room for that event.
     end = max(timeline.now, moments[-1].at + (moments[-1].at - start) / 10, start + 30)
@@ -74,7 +76,7 @@ def draw_timeline(timeline: ResourceRecord, title: str = "", caption: str = "") 
 
     rows = tuple((f"{m.at:g} s", m.label, str(m.capacity), str(m.allocatable), m.error) for m in moments)
     table = Table(timeline.resource, ("Time", "Event", "Capacity", "Allocatable", "Stream error"), rows)
-    default_title, default_caption = _title_and_caption(timeline)
+    default_title, default_caption = _title_and_caption(timeline, moments[-1])
     alt = " ".join(f"{row[1]} at {row[0]}: capacity {row[2]}, allocatable {row[3]}." for row in rows[-12:])
     return Diagram(
         canvas,
@@ -86,8 +88,7 @@ def draw_timeline(timeline: ResourceRecord, title: str = "", caption: str = "") 
     )
 
 
-def _title_and_caption(timeline: ResourceRecord) -> tuple[str, str]:
-    last = timeline.moments[-1]
+def _title_and_caption(timeline: ResourceRecord, last: Moment) -> tuple[str, str]:
     status = f"{timeline.node} now reports capacity {last.capacity} and allocatable {last.allocatable}."
     if last.kind == "removed":
         return "Allocatable dropped when the stream ended, and capacity followed five minutes later", status
@@ -134,12 +135,11 @@ def _draw_status(canvas: Canvas, spans: Sequence[_Span]) -> list[str]:
     )
     is_labeled = [False, False]
     if capacity_span:
-        text = (
-            f"Capacity stays at {capacity_span.moment.capacity}."
-            if capacity_span.moment.kind == "end"
-            else "capacity"
-        )
-        is_labeled[0] = annotate(capacity_span, y_of(capacity_span.moment.capacity) - 17, text, "muted")
+        capacity = capacity_span.moment.capacity
+        texts = [f"Capacity stays at {capacity}." if capacity_span.moment.kind == "end" else "capacity"]
+        if any(span is capacity_span and then.moment.kind == "removed" for span, then in pairwise(spans)):
+            texts.insert(0, f"Capacity stays at {capacity} for five minutes.")
+        is_labeled[0] = any(annotate(capacity_span, y_of(capacity) - 17, text, "muted") for text in texts)
     if allocatable_span and (top := y_of(allocatable_span.moment.allocatable)) < _CHART_BOTTOM - 28:
         with canvas.detail() if stopped_span else nullcontext():
             is_labeled[1] = annotate(allocatable_span, top + 17, "allocatable", "accent")

@@ -4,7 +4,7 @@ A notebook is short of height, so it gets the steps in a row. A slide is short o
 """
 
 from kubedev.kubelet.topology.hint import TopologyHint
-from kubedev.kubelet.topology.hints import hint_count, hints_as_tuple
+from kubedev.kubelet.topology.hints import ResourceHints, hint_count, hints_as_tuple
 from kubedev.kubelet.topology.merge import Merge
 from kubedev.kubelet.topology.topology import SINGLE_NUMA_NODE, PolicyDecision
 from kubedev.views.diagrams._admission import Turn
@@ -39,10 +39,15 @@ def _draw_panels(canvas: Canvas, top: float, turn: Turn, reason: str, fix: str) 
     text_height = Canvas().paragraph(0, 0, canvas.width - left - 2 * _PADDING, reason).height
     height = _HEADING_HEIGHT + text_height + 8
     if decision:
-        hints_height: float = _HEADING_HEIGHT + _ROW_HEIGHT * max(len(turn.hints), 2) + 6
+        has_dropped = any(_dropped(hints, decision) for hints in turn.hints)
+        rows = len(turn.hints) + 1 if has_dropped else len(turn.hints)
+        hints_height: float = _HEADING_HEIGHT + _ROW_HEIGHT * max(rows, 2) + 6
         if in_a_row:
             height = hints_height = max(height, hints_height)
         _draw_hints(canvas, canvas.panel(0, top, _HINTS_WIDTH, hints_height), turn, decision)
+        if has_dropped:
+            note = f"{SINGLE_NUMA_NODE} drops the hints that are crossed out."
+            canvas.text(_PADDING, top + hints_height - 18, note, size=13, color="muted")
         _draw_merge(
             canvas, canvas.panel(_HINTS_WIDTH + _GAP, top, _MERGE_WIDTH, hints_height), turn, decision
         )
@@ -68,6 +73,17 @@ def _winners(turn: Turn, merge: Merge) -> dict[str, TopologyHint]:
     return winning_combination(merge) if len(merge.numa.nodes) <= _MAX_COMBINED_NODES else {}
 
 
+def _dropped(hints: ResourceHints, decision: PolicyDecision) -> list[TopologyHint]:
+    """Return the first hints of a resource that the policy drops before the merge."""
+    assert decision.merge is not None
+    if decision.policy != SINGLE_NUMA_NODE or not (listed := hints_as_tuple(hints.hints)):
+        return []
+    kept = next(
+        hints_as_tuple(one.hints) for one in decision.merge.filtered if one.resource == hints.resource
+    )
+    return [hint for hint in listed[:64] if hint not in kept]
+
+
 def _draw_hints(canvas: Canvas, panel: Box, turn: Turn, decision: PolicyDecision) -> None:
     assert decision.merge is not None
     _draw_heading(canvas, panel, 1, "Hints say where each request fits")
@@ -88,15 +104,12 @@ def _draw_hints(canvas: Canvas, panel: Box, turn: Turn, decision: PolicyDecision
             text, color = ("no preference", "muted") if hints.hints is None else ("fits nowhere", "unhealthy")
             canvas.text(left + 7, area.cy, text, size=13, color=color)
             continue
-        kept = next(
-            hints_as_tuple(one.hints) for one in decision.merge.filtered if one.resource == hints.resource
-        )
         draw_hint_list(
             canvas,
             area,
             listed if picked is None or picked in listed else (picked, *listed),
             picked=picked,
-            dropped=[h for h in listed[:64] if h not in kept] if decision.policy == SINGLE_NUMA_NODE else (),
+            dropped=_dropped(hints, decision),
             total=hint_count(hints.hints) or 1 << 64,
         )
 

@@ -211,8 +211,7 @@ def _device_legend(resource: str) -> list[tuple[DeviceMark, str]]:
 def _draw_legend(
     canvas: Canvas, y: float, resource: str, scores: Scores | None, colors: dict[str, Color]
 ) -> None:
-    with canvas.detail():
-        canvas.legend(0, y, _device_legend(resource))
+    canvas.legend(0, y + 22, _device_legend(resource))  # On a slide, it needs a row of its own.
     weights = {scored.plugin: scored.weight for scored in scores.plugins} if scores else {}
     with canvas.unit():
         x, row = float(_FILTER_X - 46), 0

@@ -33,6 +33,7 @@ class Retries:
         deletions: The times at which any pod was deleted from the cluster.
         requeued: The times at which a cluster event requeued the pod.
         end: The time at which the history ends.
+        timeouts: The times at which the pod was requeued because it had waited for five minutes.
     """
 
     moves: tuple[tuple[float, Place], ...]
@@ -40,6 +41,7 @@ class Retries:
     deletions: tuple[float, ...]
     requeued: tuple[float, ...]
     end: float
+    timeouts: tuple[float, ...] = ()
 
 
 def read_retries(history: History, pod: str) -> Retries:
@@ -51,6 +53,7 @@ def read_retries(history: History, pod: str) -> Retries:
     attempts: list[Attempt] = []
     deletions: list[float] = []
     requeued: list[float] = []
+    timeouts: list[float] = []
     start = None
     for step in range(history.first + 1, len(history)):
         state = history[step].state
@@ -65,6 +68,8 @@ def read_retries(history: History, pod: str) -> Retries:
             moves.append((now, move.target))
             if move.trigger is Trigger.CLUSTER_EVENT:
                 requeued.append(now)
+            elif move.trigger is Trigger.TIMEOUT:
+                timeouts.append(now)
             elif move.trigger is Trigger.ATTEMPT_FAILED:
                 attempts.append(Attempt(now, queue.backoff_of(queue.pods()[pod])))
             elif move.trigger is Trigger.DONE:
@@ -72,7 +77,7 @@ def read_retries(history: History, pod: str) -> Retries:
     if start is None:
         raise ValueError(f"the pod {pod!r} was never in the scheduling queue (write it as namespace/name)")
     end = history[len(history) - 1].state.now - start
-    return Retries(tuple(moves), tuple(attempts), tuple(deletions), tuple(requeued), end)
+    return Retries(tuple(moves), tuple(attempts), tuple(deletions), tuple(requeued), end, tuple(timeouts))
 
 
 _LEFT, _RIGHT = 176, WIDTH - 30
@@ -149,6 +154,10 @@ def draw_retries(
                 f"{attempt.backoff:g} s",
             )
         canvas.verdict(x(attempt.time), _ATTEMPTS_Y, attempt.backoff is None)
+    label = "safety net: a retry after five minutes"
+    for before, attempt in pairwise(retries.attempts):
+        if attempt.time in retries.timeouts and text_width(label, 13) + 40 < x(attempt.time) - x(before.time):
+            canvas.text(x(attempt.time) - 18, _ATTEMPTS_Y, label, size=13, anchor="end")
     canvas.verdict(_LEFT, _AXIS_Y + 46, False)
     note = canvas.text(_LEFT + 16, _AXIS_Y + 46, "no node fits", size=13, color="muted")
     if any(attempt.backoff is None for attempt in retries.attempts):
