@@ -48,8 +48,7 @@ def under_runc() -> Question:
         "What happens to `trainer`?",
         context=(
             "A node's default runtime is runc. Its plugin runs under `nvidia`, offers four GPUs, and sets the "
-            "variable. `trainer` requests one of them and "
-            "names no runtime class."
+            "variable. `trainer` requests one GPU and names no runtime class."
         ),
         choices=[
             Choice(
