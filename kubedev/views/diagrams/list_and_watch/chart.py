@@ -43,7 +43,7 @@ def chart_timeline(timeline: ResourceRecord) -> Figure:
         font={"family": FONT, "size": 14, "color": colors["ink"]},
         paper_bgcolor=colors["ground"],
         plot_bgcolor=colors["ground"],
-        margin={"l": 70, "r": 20, "t": 60, "b": 70},
+        margin={"l": 70, "r": 175, "t": 60, "b": 70},  # The legend and the toolbar are on the right.
         modebar={"orientation": "v"},  # A horizontal toolbar would cover a long title.
         width=900,
         height=380,
