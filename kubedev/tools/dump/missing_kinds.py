@@ -187,7 +187,9 @@ class Inventory:
 
     @cached_property
     def _all_have_priority_classes(self) -> bool:
-        names = {pod.priority_class_name for pod in self._running_pods if pod.namespace != "kube-system"}
+        names = {
+            pod.priority_class_name for pod in self._dump.pods.values() if pod.namespace != "kube-system"
+        }
         return all(names) and any(not name.startswith("system-") for name in names)
 
     def _for_volume(self, claim: PersistentVolumeClaim, fits: bool) -> Iterator[Gap]:
