@@ -13,7 +13,7 @@ from typing import IO
 
 from kubedev.tools.jupyter.kernels import PROCESS_GROUPS
 
-_EXIT_SECONDS = 2
+_EXIT_SECONDS = 1
 """How long a browser that has finished its work gets to exit by itself."""
 
 

@@ -98,7 +98,8 @@ def test_ctrl_c_ends_the_browser_and_removes_its_folders(tmp_path):
     script, temporary = tmp_path / "browser.py", tmp_path / "temporary"
     temporary.mkdir()
     interrupt = f"start_child(); tempfile.mkdtemp(); os.kill(os.getppid(), {signal.SIGINT:d}); {LINGER}"
-    script.write_text(PRELUDE + interrupt, "utf-8")
+    wait_until_read = "print(' ' * 2_000_000, flush=True)\n"  # This is more than a pipe holds.
+    script.write_text(PRELUDE + wait_until_read + interrupt, "utf-8")
     (tmp_path / "chromium").write_text(f'#!/bin/sh\nexec "{sys.executable}" "{script}"\n', "utf-8")
     (tmp_path / "chromium").chmod(0o755)
     program = """
