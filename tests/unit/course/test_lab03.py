@@ -92,3 +92,17 @@ def test_only_the_plugins_logs_tell_the_two_outages_apart(tmp_path, monkeypatch)
         manifest = broken.kubectl("-n kube-system edit ds nvidia-device-plugin")
         broken.kubectl("apply -f -", stdin=manifest.replace("value: env", "value: envvar"))
         assert lab.check(broken).passed
+
+
+@pytest.mark.parametrize(("devices", "restarts"), [(4, False), (0, False), (4, True)])
+def test_the_end_of_the_grace_period_is_drawn_except_after_a_kubelet_restart(devices, restarts):
+    with Cluster(transport="memory") as cluster:
+        cluster.start_plugin("example.com/card", devices=devices)
+        cluster.kill_plugin("example.com/card")
+        if restarts:
+            cluster.restart_kubelet()
+        cluster.advance(600)
+        timeline = cluster.timeline()
+    last = timeline.moments[-1]
+    assert last.kind == "removed"
+    assert (last.label in [text for text, _ in timeline.diagram().canvas.texts]) != restarts

@@ -42,8 +42,10 @@ class _Span:
 
 def draw_timeline(timeline: ResourceRecord, title: str = "", caption: str = "") -> Diagram:
     """Draw a timeline. Large device lists are drawn as counts, and devices with the same history share a row."""
-    # After a kubelet restart, the end of the grace period has no devices to remove, so it isn't drawn.
-    later = (now for before, now in pairwise(timeline.moments) if now.kind != "removed" or before.health)
+    # A restarted kubelet has no devices to remove, so leave out the end of its grace period.
+    later = (
+        now for before, now in pairwise(timeline.moments) if (before.kind, now.kind) != ("restart", "removed")
+    )
     moments, canvas = [timeline.moments[0], *later], Canvas()
     start = moments[0].at
     # If the latest event is very recent, extend the time axis past the present to make room for that event.
