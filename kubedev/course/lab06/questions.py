@@ -25,7 +25,9 @@ def _draw_answer(machine: Machine, title: str, **request: int) -> Diagram:
     canvas = Canvas(QUESTION_WIDTH)
     hints = machine.hints(**request)[::-1]  # CPUs first
     draw_lattice(canvas, QUESTION_WIDTH, 226, read_hardware(machine.kubelet), hints)
-    if len(hints) > 1:  # A divided circle has no room to name its symbols.
+    if (
+        len(hints) > 1
+    ):  # Half a circle has no room for a label, and `draw_legend` is too large for a question.
         key: dict[Icon, str] = {"star": "preferred", "check": "fits, not preferred", "cross": "too few"}
         for row, (icon, meaning) in enumerate(key.items()):
             with canvas.unit():

@@ -47,8 +47,8 @@ def under_runc() -> Question:
     return Question(
         "What happens to `trainer`?",
         context=(
-            "A node's default runtime is runc. Its plugin runs under `nvidia`, offers four GPUs, and sets the "
-            "variable. `trainer` requests one GPU and names no runtime class."
+            "A node's default runtime is runc. The plugin itself uses NVIDIA's runtime, offers four GPUs, and sets "
+            "`NVIDIA_VISIBLE_DEVICES`. `trainer` requests one GPU and names no runtime class."
         ),
         choices=[
             Choice(

@@ -203,7 +203,7 @@ def _usage_hint(command: str, state: ClusterState, pod: Pod, container: Containe
         return EXEC_USAGE
     program = f"printenv {VARIABLE}" if VARIABLE in environment(pod, container)[0] else "env"
     return (
-        "This cluster simulates devices only as IDs, without the NVIDIA driver that Cluster(gpus=4) has. To see what "
+        "This cluster has no nvidia-smi, because it simulates only device IDs and not NVIDIA's driver. To see what "
         f"the container was given, run: kubectl -n {pod.namespace} exec {pod.name} -c {container.name} -- {program}"
     )
 

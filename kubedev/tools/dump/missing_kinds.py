@@ -170,7 +170,7 @@ class Inventory:
             yield from self.find_gaps("ResourceQuota", "tell whether a quota applies", pod.namespace)
 
     def _for_defaults(self, pod: Pod, fits: bool) -> Iterator[Gap]:
-        """Yield the gaps in a new pod's defaults. Most clusters set none, so other pods must show signs of them."""
+        """Yield a gap for each missing kind that, judging by the other pods, may give a new pod a default."""
         omits_requests = any(
             {CPU, MEMORY} - one.requests.keys() for one in (*pod.init_containers, *pod.containers)
         )

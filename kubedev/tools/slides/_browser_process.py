@@ -20,7 +20,7 @@ _EXIT_SECONDS = 1
 def run_until_done(
     command: Sequence[str], environment: Mapping[str, str], timeout: float
 ) -> subprocess.CompletedProcess[str]:
-    """Work like `subprocess.run`, but end a browser that outlives its work, and count that as a success."""
+    """Run the browser. If it keeps running after its output is complete, kill it and report success."""
     pipe = subprocess.PIPE
     process = subprocess.Popen(
         command, bufsize=0, stdout=pipe, stderr=pipe, env=environment, start_new_session=True
@@ -47,7 +47,7 @@ def run_until_done(
 
 
 class _Reader(Thread):
-    """Collects what arrives on a pipe. It takes a thread, because Windows can't poll a pipe."""
+    """Reads a pipe in the background. This needs a thread, because Windows can't poll a pipe."""
 
     def __init__(self, pipe: IO[bytes]) -> None:
         super().__init__(daemon=True)

@@ -275,7 +275,7 @@ def find_newer_pod(dump: Dump, pod: Pod) -> Pod | None:
 
 def _can_replace(other: Pod, pod: Pod) -> bool:
     owner = next((one for one in pod.owner_references if one.controller), None)
-    # A custom owner's pods may have different roles. Its API group has a dot, as for Volcano's own kind of Job.
+    # A custom owner's pods may have different roles. Its kind can be Job too, but its API group has a dot.
     if owner is None or "." in owner.api_version:
         return False
     _, kind, _ = workload = workload_of(pod)

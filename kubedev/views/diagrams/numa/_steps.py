@@ -74,7 +74,7 @@ def _winners(turn: Turn, merge: Merge) -> dict[str, TopologyHint]:
 
 
 def _dropped(hints: ResourceHints, decision: PolicyDecision) -> list[TopologyHint]:
-    """Return the first hints of a resource that the policy drops before the merge."""
+    """Return the hints that the policy drops before the merge. Only the first 64 hints are checked."""
     assert decision.merge is not None
     if decision.policy != SINGLE_NUMA_NODE or not (listed := hints_as_tuple(hints.hints)):
         return []
