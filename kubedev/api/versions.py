@@ -121,11 +121,13 @@ _RELEASES: tuple[tuple[str, str, set[str]], ...] = (
 DRA_LATER_FEATURES_ON = "DRALaterFeaturesOnByDefault"  # such as device taints and extended resources
 DRA_SKIPS_UNUSABLE_POOLS = "DRASkipsUnusablePools"  # 134466
 NEWER_POD_FIELDS = "AcceptsNewerPodFields"  # Pods and nodes have fields that `api.parsing` doesn't know.
+NEWER_SCORING = "ScoresNodesDifferently"  # Claims' first choices, image volumes, and from 1.36 the balance.
 
 UNMODELED_SINCE: Mapping[str, str] = {
     DRA_LATER_FEATURES_ON: "1.36",
     DRA_SKIPS_UNUSABLE_POOLS: "1.35",
     NEWER_POD_FIELDS: "1.35",
+    NEWER_SCORING: "1.35",
 }
 """The first version with each of those changes. A row for that version in `_RELEASES` doesn't remove the doubt."""
 

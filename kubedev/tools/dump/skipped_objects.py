@@ -90,9 +90,13 @@ class SkippedObjects:
     def expect_pods(self, entry: Entry) -> None:
         """Record a workload, such as a Deployment, that seems to come from a manifest instead of an API server.
 
-        If the dump has none of the workload's pods, `report` suggests passing the manifest with -f.
+        If the dump has none of the workload's pods, `report` suggests passing the manifest with -f. A simulated
+        cluster gives a workload no UID, so there it is recognized by having both a creation time and a status.
         """
-        if len(self._handwritten_workloads) < MAX_WORKLOADS_REPORTED:
+        if len(self._handwritten_workloads) >= MAX_WORKLOADS_REPORTED:
+            return
+        values = entry.values()
+        if not (Fields.of(values).child("metadata").has("creationTimestamp") and "status" in values):
             self._handwritten_workloads.append(entry)
 
     def report(self, pods: Collection[str]) -> None:

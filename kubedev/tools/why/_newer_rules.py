@@ -11,7 +11,12 @@ from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.api.types.resource_slices import ResourceSlice
-from kubedev.api.versions import DRA_LATER_FEATURES_ON, DRA_SKIPS_UNUSABLE_POOLS, UNMODELED_SINCE
+from kubedev.api.versions import (
+    DRA_LATER_FEATURES_ON,
+    DRA_SKIPS_UNUSABLE_POOLS,
+    NEWER_SCORING,
+    UNMODELED_SINCE,
+)
 from kubedev.scheduler.dra.pools import invalid_reason, is_reachable
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.detect_version import cluster_version, has_unmodeled
@@ -48,6 +53,16 @@ def describe_changed_rules(view: SchedulerView, verdicts: Sequence[tuple[Pod, st
                 f"{changed} Newer schedulers skip a pool whose ResourceSlices are incomplete or outdated, "
                 f"such as {pool}, so {key_of(pod) if len(verdicts) == 1 else 'pods'} may stay Pending."
             )
+
+
+def describe_changed_scoring(view: SchedulerView) -> str:
+    """Return a note for a pod that fits on several nodes, or "" if kubedev scores them as this cluster does."""
+    if not has_unmodeled(view.rules, NEWER_SCORING):
+        return ""
+    return (
+        f"Several nodes fit. Since {UNMODELED_SINCE[NEWER_SCORING]}, the scheduler scores nodes differently than "
+        "kubedev does, so it may pick another of them."
+    )
 
 
 def find_gaps_in_device_classes(view: SchedulerView, inventory: Inventory, pod: Pod) -> list[Gap]:

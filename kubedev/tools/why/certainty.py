@@ -14,13 +14,19 @@ from typing import Any, NamedTuple
 from kubedev.api.objects import Pod
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.api.versions import MESSAGES, NEWER_POD_FIELDS
+from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.detect_version import VersionRules, has_unmodeled
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.missing_kinds import Inventory
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why._lifecycle_taints import describe_lifecycle_taints
-from kubedev.tools.why._newer_rules import describe_changed_rules, find_gaps_in_device_classes
+from kubedev.tools.why._newer_rules import (
+    describe_changed_rules,
+    describe_changed_scoring,
+    find_gaps_in_device_classes,
+)
+from kubedev.tools.why._newer_shortages import NewerShortages
 from kubedev.tools.why._node_facts import describe_conditions
 from kubedev.tools.why._repeated_rejections import describe_repeated_rejections
 from kubedev.tools.why._toleration_plugin import describe_added_tolerations
@@ -81,20 +87,33 @@ class Caveats:
 
 
 def collect_caveats(
-    dump: Dump, view: SchedulerView, verdicts: Sequence[Verdict], known_doubts: Sequence[str] = ()
+    dump: Dump,
+    view: SchedulerView,
+    verdicts: Sequence[Verdict],
+    known_doubts: Sequence[str] = (),
+    failures: Mapping[str, Decision] | None = None,
+    several_fit: bool = False,
 ) -> Caveats:
     """Collect the caveats for these verdicts, by looking for input that is missing or that kubedev doesn't model.
 
     The first doubts in the result are about rules that changed in a newer Kubernetes version, and about pods that fit
     according to kubedev, but that the real scheduler couldn't schedule. Next come `known_doubts`, which the caller has
     already found, and then all other doubts.
+
+    `failures` has the scheduler's decisions about pods that got no node, by `namespace/name`. `several_fit` says
+    whether it had a choice of nodes for any pod.
     """
     inventory = Inventory(dump, view.kubectl_results)
     missing: list[str] = []
     missing_doubts: list[str] = []
+    resize_doubts: list[str] = []
+    shortages = NewerShortages(dump, view, inventory)
     for verdict in verdicts:
         pod = verdict.pod
         gaps = [] if verdict.node else find_gaps_in_device_classes(view, inventory, pod)
+        if failures and (failure := failures.get(key_of(pod))) and not is_confirmed(verdict):
+            gaps = gaps or shortages.find_gaps(failure)
+            resize_doubts += shortages.describe_resizes(failure)
         gaps += inventory.for_pod(pod, bool(verdict.node), is_new=not pod.resource_version)
         gaps += inventory.for_preemption() if verdict.preempts else []
         missing += (gap.sentence for gap in gaps)
@@ -107,6 +126,7 @@ def collect_caveats(
     unmodeled_claims = list(claim_doubts(view, [(one.pod, one.message) for one in verdicts], dump.skipped))
     uncertain = (
         *describe_changed_rules(view, [(one.pod, one.node, one.message) for one in verdicts]),
+        *resize_doubts,
         *(unmodeled_claims if has_unmodeled(view.rules, NEWER_POD_FIELDS) else ()),
         *describe_contradictions(verdicts),
         *known_doubts,
@@ -131,6 +151,7 @@ def collect_caveats(
         *scheduler_notes,
         *(sentence for sentence, _ in (*extender_notes, *rejections)),
         view.rules.describe_mismatch(),
+        describe_changed_scoring(view) if several_fit else "",
     )
     return Caveats(view.rules, dump.version, unique(uncertain), unique(notes), unique(missing))
 

@@ -47,6 +47,8 @@ class Placement:
         evictions: For each unscheduled pod that preemption would help, the preemption plan and the pod's priority.
         twins: For each new pod that has the same name as a running pod, the node of the running pod.
         caveats: The reasons why the result might be wrong, and other notes.
+        failures: The scheduler's decision about each unscheduled pod that isn't a copy of another.
+        several_fit: Whether the scheduler had a choice of nodes for any pod.
     """
 
     before: SchedulerView = field(repr=False)
@@ -57,6 +59,8 @@ class Placement:
     evictions: Mapping[str, tuple[Preemption, int]] = field(default_factory=dict)
     twins: Mapping[str, str] = field(default_factory=dict)
     caveats: Caveats = field(default_factory=Caveats)
+    failures: Mapping[str, Decision] = field(default_factory=dict, repr=False, compare=False)
+    several_fit: bool = field(default=False, repr=False, compare=False)
 
     @property
     def certain(self) -> bool:
@@ -114,7 +118,7 @@ def place_with_caveats(dump: Dump, view: SchedulerView, pods: Sequence[Pod]) -> 
         Verdict(pod, placement.placed.get(key, ""), placement.left.get(key, ""), key in placement.evictions)
         for key, pod in zip(map(key_of, pods), pods, strict=True)
     ]
-    caveats = collect_caveats(dump, view, verdicts)
+    caveats = collect_caveats(dump, view, verdicts, (), placement.failures, placement.several_fit)
     shown_nodes = [before for before, _, _ in placement.nodes] or placement.others
     overflows = describe_overflows(map(view.apply_feature_gates, pods), shown_nodes[:MAX_ROWS])
     return replace(placement, caveats=replace(caveats, notes=(*overflows, *caveats.notes)))
@@ -173,6 +177,8 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
     placed: dict[str, str] = {}
     unscheduled_messages: dict[str, str] = {}
     evictions: dict[str, tuple[Preemption, int]] = {}
+    failures: dict[str, Decision] = {}
+    several_fit = False
     unschedulable: list[Pod] = []  # until another pod is placed, copies of these fail the same way
     resource_names: dict[str, None] = {}
     pods = list(map(view.apply_feature_gates, pods))
@@ -190,6 +196,7 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
             continue  # nothing has changed since its last attempt
         unscheduled_messages.pop(key, None)
         evictions.pop(key, None)
+        failures.pop(key, None)
         identical = next((key_of(other) for other in unschedulable if differ_only_in_name(other, pod)), None)
         if identical is not None:
             unscheduled_messages[key] = unscheduled_messages[identical]
@@ -197,6 +204,7 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
             continue
         pre_enqueue_status = view.framework(pod).pre_enqueue(pod)
         if ranking is not None and ranking.rows and pre_enqueue_status.is_success:
+            several_fit |= len(ranking.rows) > 1
             placed[key], next_start_index = ranking.choose(next_start_index)
             view = view.with_pod(replace(pod, node_name=placed[key]))
             ranking.update(view.state.cache.nodes[placed[key]])
@@ -204,6 +212,7 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
             continue
         decision = view.decide(pod, start=next_start_index) if pre_enqueue_status.is_success else None
         if decision is not None and decision.outcome is Outcome.SCHEDULED:
+            several_fit |= decision.found is not None and len(decision.found.feasible) > 1
             next_start_index = decision.next_start
             view = _reserve(view, decision).with_pod(replace(pod, node_name=decision.node_name))
             placed[key] = decision.node_name
@@ -213,9 +222,12 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
                 decision.message if decision is not None else pre_enqueue_status.message
             )
             unschedulable.append(pod)
+            if decision is not None and decision.outcome is Outcome.UNSCHEDULABLE:
+                failures[key] = decision
             preemption = preemption_of(decision) if decision is not None else None
             if preemption is not None and preemption.node_name:
                 evictions[key] = preemption, priority_of(pod)
-    return Placement(
+    placement = Placement(
         before, view, placed, unscheduled_messages, tuple(resource_names), evictions, existing_with_same_name
     )
+    return replace(placement, failures=failures, several_fit=several_fit)

@@ -84,9 +84,10 @@ def build_report(
     search for fixes.
     """
     pods = []
+    failures: dict[str, Decision] = {}
     for number, one in enumerate(selected, 1):
         show_progress(f"running the scheduler for pod {number} of {len(selected)}")
-        pods.append(explain_pod(dump, view, one, include_node_results, brief))
+        pods.append(explain_pod(dump, view, one, include_node_results, brief, failures))
     verdicts = [
         Verdict(
             one.pod,
@@ -100,7 +101,8 @@ def build_report(
     doubts = [] if brief else check_combined_fit(dump, view, selected, pods)
     bypassing = [one.pod for one, pod in zip(selected, pods, strict=True) if pod.get("bypasses_scheduler")]
     doubts += describe_unmodeled_input(dump, view, [(pod, pod.node_name) for pod in bypassing])
-    caveats = collect_caveats(dump, view, verdicts, doubts).as_json()
+    several_fit = any(pod.get("feasible", 0) > 1 for pod in pods)
+    caveats = collect_caveats(dump, view, verdicts, doubts, failures, several_fit).as_json()
     blocked_by_affinity = [one.pod for one in verdicts if "didn't match pod affinity rules" in one.message]
     caveats["uncertain"] += warn_about_pending_affinity(
         blocked_by_affinity, [one.pod for one in verdicts if one.node]
@@ -184,9 +186,14 @@ def warn_about_combined_fit(pods: Iterable[Values], brief: bool) -> Iterable[str
 
 
 def explain_pod(
-    dump: Dump, view: SchedulerView, selected: SelectedPod, include_node_results: bool, brief: bool
+    dump: Dump,
+    view: SchedulerView,
+    selected: SelectedPod,
+    include_node_results: bool,
+    brief: bool,
+    failures: dict[str, Decision] | None = None,
 ) -> Values:
-    """Build the report for one pod."""
+    """Build the report for one pod. If the scheduler finds no node for it, add that decision to `failures`."""
     pod = view.apply_feature_gates(selected.pod)
     report: Values = {
         "pod": key_of(pod),
@@ -227,6 +234,8 @@ def explain_pod(
             "condition": None,
         }
     decision = view.decide(pod)
+    if failures is not None and decision.outcome is Outcome.UNSCHEDULABLE:
+        failures[key_of(pod)] = decision
     return report | decision_report(dump, view, pod, decision, include_node_results, brief)
 
 
