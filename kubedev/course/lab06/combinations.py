@@ -96,7 +96,7 @@ def combination_steps() -> list[Step]:
     merge = busy_machine().decide("restricted", **TRAINER).merge
     assert merge is not None
     combinations = list(permutations(merge.filtered, merge.numa))
-    title = f"Two CPU hints and two GPU hints make {len(combinations)} combinations"
+    title = f"Only single-numa-node drops hints. Keeping them all gives {len(combinations)} combinations"
     steps = [
         Step("Hints", _draw(combinations, 0, -1, title, "Each combination has one hint from each resource."))
     ]

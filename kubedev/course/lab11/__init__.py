@@ -312,7 +312,7 @@ def quiet_cluster() -> Question:
             Choice(240, "About 240", "The scheduler doesn't try waiting pods every second."),
         ],
         answer=sum(0 < attempt.time <= 240 for attempt in history.attempts),
-        explanation="**Backoff is a minimum wait, not a retry interval.** Unless the cluster changes, the pod "
+        explanation="**The end of a backoff doesn't trigger a retry.** Unless the cluster changes, the pod "
         "stays in the Unschedulable queue. As a safety net, the scheduler does retry pods that have been there for "
         "more than five minutes, and it looks for them every 30 seconds. "
         "The diagram shows that retry at 330 seconds.",

@@ -72,7 +72,7 @@ def mig_explorer(layout: str, profile: str, strategy: str) -> Diagram:
 def instances_explorer() -> Diagram:
     """Draw a GPU with instances of three sizes."""
     layout = {0: "1g.10gb", 1: "1g.10gb", 2: "2g.20gb", 4: "3g.40gb"}
-    return draw_gpu(layout, "MIG divides a GPU's compute and memory slices into instances")
+    return draw_gpu(layout, "Multi-Instance GPU (MIG) groups compute and memory slices into instances")
 
 
 @lesson.add_question("out-of-memory")

@@ -13,7 +13,7 @@ _STEPS = (
     ),
     (
         "Schedule",
-        "The scheduler sees only counts",
+        "The scheduler sees only counts. A real one talks to kubelets through the API server",
         "`node_status` turns the list into two numbers. You write `pick_node`, which filters and scores the nodes, and "
         "`settle`, which hands each pod to a kubelet.",
     ),

@@ -99,8 +99,20 @@ def plan_talk(
     if above and talk.slides[len(above) :] and talk.slides[len(above)].kind == "title":
         del talk.slides[: len(above)]
         talk.slides[0].visuals[:0] = [visual for slide in above for visual in slide.visuals]
+    _add_version(talk.slides, notebook, additions)
     talk.warnings += _repeated_tours(notebook)
     return talk
+
+
+def _add_version(slides: list[Slide], notebook: NotebookNode, additions: Additions) -> None:
+    """Name the version on the lab's title slide, or on an instructor's own if most of the notebook is the lab."""
+    own_ids = {notebook.cells[index].get("id", "") for index in additions.cells}
+    titles = [slide for slide in slides if slide.kind == "title"]
+    candidates = [slide for slide in titles if slide.cell not in own_ids]
+    if len(additions.cells) < len(notebook.cells) / 2:
+        candidates += titles
+    if candidates:
+        candidates[0].version = additions.version
 
 
 def _repeated_tours(notebook: NotebookNode) -> Iterator[str]:

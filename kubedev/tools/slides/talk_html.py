@@ -13,6 +13,7 @@ from kubedev.tools.slides._formulas import with_formulas
 from kubedev.tools.slides.deck import chart_script, highlighted, markdown_html, page_html
 from kubedev.tools.slides.visuals import Chart, Figure, Line, Listing, Slide, Visual
 from kubedev.views.drawing.markup import inline_html, strip_markup
+from kubedev.views.texts import ui_text
 
 __all__ = ["talk_html"]
 
@@ -55,6 +56,8 @@ def _slide_html(slide: Slide, footer: str, *, notes: bool) -> str:
         html += f'<div class="body">{body}</div>'
     if slide.step:
         html += f'<footer class="step">{escape(slide.step)}</footer>'
+    if slide.version:
+        html += f'<footer class="version">{escape(ui_text("slides.version", version=slide.version))}</footer>'
     if footer:
         html += f"<footer>{escape(footer)}</footer>"
     if notes:  # Even without any text, because the browser adds a drawing's asides.

@@ -73,6 +73,7 @@ class Slide:
         step: The slide's place in a tour, such as "Step 3 of 6".
         later_headlines: The headlines of the further slides that this one becomes if the browser has to split it.
         default_headline: The headline that an instructor's heading replaced, such as the title of a diagram.
+        version: On a lab's title slide, the Kubernetes version that the lab simulates.
     """
 
     kind: Literal["title", "diagram", "listing", "question", "answer", "text"]
@@ -87,3 +88,4 @@ class Slide:
     step: str = ""
     later_headlines: tuple[str, ...] = ()
     default_headline: str = ""
+    version: str = ""

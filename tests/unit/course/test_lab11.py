@@ -1,5 +1,7 @@
 """The facts that lab 11 teaches, and its diagrams."""
 
+import re
+
 import pytest
 
 from kubedev.course import lab11 as lab
@@ -151,3 +153,10 @@ def test_diagrams_work_for_other_clusters(count, gpus):
     assert choice.layout_problems() == search.layout_problems() == []
     assert f"gpu-node-{count}" in [text for text, _ in choice.canvas.texts]  # Its victims matter least.
     assert len(search.tables[0].rows) == min(gpus, 16) + 2
+
+
+@pytest.mark.parametrize("priority", [800, 2000])
+@pytest.mark.parametrize("gpus", range(1, 9))
+def test_a_count_and_a_sum_do_not_read_as_one_number(gpus, priority):
+    texts = [text for text, _ in lab.which_node_explorer(gpus, priority).canvas.texts]
+    assert not [text for text in texts if re.fullmatch(r"\d+, ?\d+|\d.*…", text)]

@@ -123,7 +123,7 @@ function blocksOf(page, node) {
     wrapLooseText(node);
     return [...node.children].flatMap((child) => blocksOf(page, child));
   }
-  const role = { title: node.matches(".frame > :is(h1, h2)"), footer: node.matches("footer:not(.step)") };
+  const role = { title: node.matches(".frame > :is(h1, h2)"), footer: node.matches("footer:not(.step, .version)") };
   return node.textContent.trim() ? [{ box, ...role, paragraphs: [paragraphOf(node)] }] : [];
 }
 
