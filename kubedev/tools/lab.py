@@ -4,7 +4,8 @@ Only this machine can connect to the server.
 
 The settings in `jupyter/` give JupyterLab a clean layout. The server keeps those settings and all of its own files
 in a private folder that is deleted at exit, so nothing is created in the user's home directory. If the user has
-JupyterLab settings of their own, those still apply.
+JupyterLab settings of their own, those still apply. The page that sends the browser to the server is the one
+exception, as `_redirect_file` explains.
 """
 
 import json
@@ -14,7 +15,8 @@ import shutil
 import signal
 import sys
 import sysconfig
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
@@ -25,6 +27,7 @@ from kubedev.tools.jupyter.kernels import exit_on_signals, private_folder, trans
 from kubedev.tools.lab_copies import prepare_student_copy, prepare_work_folder
 from kubedev.tools.notebooks import BadNotebookError, UnknownLabError, find, require_file, section_cell
 from kubedev.views.texts import ui_text
+from kubedev.wire.temp_dirs import temp_folder
 
 __all__ = ["main"]
 
@@ -138,6 +141,26 @@ def _hide_jupyterlite(_handler: object, page_config: dict[str, Any]) -> dict[str
     return {**page_config, "federated_extensions": remaining}
 
 
+@contextmanager
+def _redirect_file(labs: Path, default: str) -> Iterator[str]:
+    """Yield a path for the page that takes the browser to the server, and that contains the server's token.
+
+    Ubuntu's browsers are snaps, which can't read /tmp or the hidden entries directly in the home folder. So the page
+    goes next to the labs, unless that folder is read-only or can't keep a file private.
+    """
+    with ExitStack() as cleanup:
+        try:
+            is_home = os.path.realpath(labs) == os.path.realpath(os.path.expanduser("~"))
+            folder = Path(cleanup.enter_context(temp_folder(labs, hidden=not is_home)))
+            (folder / ".gitignore").write_text("*\n", "utf-8")  # The folder stays if the server is killed.
+            page = folder / "open.html"
+            page.touch(0o600)
+            path = default if page.stat().st_mode & 0o077 else str(page)
+        except OSError:
+            path = default
+        yield path
+
+
 def _serve(notebook: Path, cell: str, port: int, *, open_browser: bool) -> None:
     """Run JupyterLab until a signal stops it. The notebook opens at the cell with the ID `cell`, or at the top."""
     print(ui_text("lab.starting"), flush=True)
@@ -145,7 +168,7 @@ def _serve(notebook: Path, cell: str, port: int, *, open_browser: bool) -> None:
 
     user_settings = get_user_settings_dir()  # The user's theme and keyboard shortcuts.
     _add_scripts_to_path()
-    with private_folder() as private_dir:
+    with private_folder() as private_dir, ExitStack() as cleanup:
         from jupyterlab.labapp import LabApp
         from jupyterlab_server.workspaces_handler import WorkspacesManager
 
@@ -200,6 +223,9 @@ def _serve(notebook: Path, cell: str, port: int, *, open_browser: bool) -> None:
         app.serverapp_class = Server
         server = app.initialize_server([f"--{name}={value}" for name, value in settings.items()])
         server.web_app.settings["page_config_hook"] = _hide_jupyterlite
+        if open_browser and sys.platform == "linux":
+            redirect_file = _redirect_file(notebook.parent, server.browser_open_file)
+            server.browser_open_file = cleanup.enter_context(redirect_file)
 
         def stop(*_: object) -> None:
             exit_on_signals(ui_text("lab.stopped"))  # A second signal exits immediately.

@@ -29,7 +29,7 @@ MAX_FOLDER_NAME_LENGTH = len("kubedev-3fffff-tmp123456")
 
 # This pattern must not match the folders of earlier kubedev releases. Those releases didn't lock their folders, so the
 # folders would look abandoned even while they are in use.
-_FOLDER_NAME = re.compile("kubedev-[0-9a-f]+-tmp[0-9a-f]{6}")
+_FOLDER_NAME = re.compile(r"\.?kubedev-[0-9a-f]+-tmp[0-9a-f]{6}")
 
 _own_folders: dict[str, tuple[int, int | None]] = {}
 """Maps each folder to the ID of the process that created it and the file descriptor that holds its lock.
@@ -39,28 +39,36 @@ The process ID is needed because a child process inherits this table after `os.f
 
 
 @contextmanager
-def temp_folder() -> Iterator[str]:
-    """Yield a new folder in TMPDIR, and remove it afterward."""
-    path = create_temp_folder(tempfile.gettempdir())
+def temp_folder(base: os.PathLike[str] | None = None, *, hidden: bool = False) -> Iterator[str]:
+    """Yield a new folder in `base` or else in TMPDIR, and remove it afterward."""
+    path = create_temp_folder(os.path.realpath(base) if base else tempfile.gettempdir(), hidden=hidden)
     try:
         yield path
     finally:
         remove_folder(path)
 
 
-@cache
 def folder_until_exit() -> str:
-    """Return a folder in TMPDIR that is removed when Python exits."""
+    """Return a folder in TMPDIR that is removed when Python exits. It only changes if something has deleted it."""
+    if not os.path.isdir(_folder_until_exit()):
+        _folder_until_exit.cache_clear()
+    return _folder_until_exit()
+
+
+@cache
+def _folder_until_exit() -> str:
+    os.makedirs(tempfile.gettempdir(), 0o700, exist_ok=True)
     path = create_temp_folder(tempfile.gettempdir())
     atexit.register(remove_folder, path)
     return path
 
 
-def create_temp_folder(base: str) -> str:
+def create_temp_folder(base: str, *, hidden: bool = False) -> str:
     """Create a folder in `base` that only this user can open, and remove the abandoned folders there."""
     remove_abandoned_folders(base)
+    prefix = ".kubedev" if hidden else "kubedev"
     while True:
-        path = os.path.join(os.path.abspath(base), f"kubedev-{os.getpid():x}-tmp{os.urandom(3).hex()}")
+        path = os.path.join(os.path.abspath(base), f"{prefix}-{os.getpid():x}-tmp{os.urandom(3).hex()}")
         try:
             os.mkdir(path, 0o700)
         except FileExistsError:
@@ -80,6 +88,11 @@ def remove_folder(path: str) -> None:
     _, lock = _own_folders.pop(path, (0, None))
     if lock is not None:
         os.close(lock)
+
+
+def bases_in_use() -> set[str]:
+    """Return the folders in which this process has created a temporary folder that it hasn't removed yet."""
+    return {os.path.dirname(path) for path in _own_folders.copy()}
 
 
 def remove_abandoned_folders(base: str, include_own: bool = False) -> None:

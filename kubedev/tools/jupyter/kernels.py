@@ -21,7 +21,7 @@ from kubedev.console import STOP_SIGNALS, is_terminal
 from kubedev.tools.check_plugin.supervisor import adopt_orphans, descendants
 from kubedev.tools.notebooks import TEMP_FILES
 from kubedev.wire.socket_dir import have_unix_sockets
-from kubedev.wire.temp_dirs import create_temp_folder, remove_abandoned_folders, remove_folder
+from kubedev.wire.temp_dirs import bases_in_use, create_temp_folder, remove_abandoned_folders, remove_folder
 
 __all__ = [
     "KERNEL_START_LOCK",
@@ -129,7 +129,7 @@ def exit_on_signals(message: str = "") -> None:
         for temp_file in list(TEMP_FILES):
             with suppress(OSError):
                 temp_file.unlink(missing_ok=True)
-        for base in {_temp_root(), tempfile.gettempdir()}:
+        for base in {_temp_root(), tempfile.gettempdir(), *bases_in_use()}:
             remove_abandoned_folders(base, include_own=True)
         with suppress(OSError):
             text = f"\r\x1b[2K\x1b[?25h{message}" if is_terminal(1) else message

@@ -45,13 +45,15 @@ def inspect_talk(
     footer: str = "",
     sheet: Path | None = None,
     editable: bool = False,
+    out: Path | None = None,
 ) -> Inspection:
     """Lay out a talk. If `sheet` is given, write a PNG of all slides there. Raises RuntimeError on failure.
 
     If `editable` is true, a formula in a line of text is laid out as LaTeX, because a text box can't hold a picture.
+    The browser's page is kept in the folder `out` meanwhile, or else in TMPDIR.
     """
     rows = math.ceil(len(slides) * _SLIDES_PER_PLANNED_SLIDE / _SHEET_COLUMNS)
-    with temp_folder() as folder:
+    with temp_folder(out) as folder:
         page, image = Path(folder) / "talk.html", Path(folder) / "sheet.png"
         html = talk_html(slides, notes=notes, footer=footer, then=("check.js", "inspect.js"))
         page.write_text(html, "utf-8", errors="replace")

@@ -40,7 +40,8 @@ def save_figures(cells: Sequence[NotebookNode], folder: Path, image_format: Form
             f"{stem}-{n}" if len(pictures) > 1 else stem: picture for n, picture in enumerate(pictures, 1)
         }
     files = [folder / f"{name}.{image_format}" for name in pictures_by_name]
-    for file, content in zip(files, render(list(pictures_by_name.values()), image_format), strict=True):
+    out = next(path for path in (folder, *folder.absolute().parents) if path.is_dir())
+    for file, content in zip(files, render(list(pictures_by_name.values()), image_format, out), strict=True):
         folder.mkdir(parents=True, exist_ok=True)
         with atomic_write(file) as temp_file:
             temp_file.write_bytes(content)
@@ -77,10 +78,11 @@ def bare_svg(figure: Figure, size: tuple[float, float] | None = None) -> str:
     return resolve_colors(f"<svg {attributes}>{content}", "light")
 
 
-def render(pictures: Sequence[str | Chart], image_format: Format) -> list[bytes]:
+def render(pictures: Sequence[str | Chart], image_format: Format, out: Path | None = None) -> list[bytes]:
     """Convert SVG text and charts to images, and return each image's bytes.
 
-    The browser is started at most once. Raises RuntimeError if it fails.
+    The browser is started at most once, with a page in the folder `out` or else in TMPDIR. Raises RuntimeError
+    if it fails.
     """
     jobs = [picture.figure if isinstance(picture, Chart) else picture for picture in pictures]
     has_charts = any(isinstance(picture, Chart) for picture in pictures)
@@ -92,7 +94,7 @@ def render(pictures: Sequence[str | Chart], image_format: Format) -> list[bytes]
 
         scripts.append(get_plotlyjs())
     scripts.append(_SCRIPT.read_text("utf-8"))
-    with temp_folder() as folder:
+    with temp_folder(out) as folder:
         page = Path(folder) / "images.html"
         page.write_text(
             f'<!DOCTYPE html><meta charset="utf-8"><body>{"".join(map(script_tag, scripts))}', "utf-8"

@@ -48,7 +48,7 @@ def write_pptx(
     warn: Warn = lambda problem: None,
 ) -> Path:
     """Write the slides to `file`, and return `file`. Raises RuntimeError if the browser can't draw them."""
-    pages = inspect_talk(slides, notes=notes, footer=footer, editable=True).slides
+    pages = inspect_talk(slides, notes=notes, footer=footer, editable=True, out=file.parent).slides
     if numbers := [str(number) for number, page in enumerate(pages, 1) if page["showsLatex"]]:
         noun = "slides" if len(numbers) > 1 else "slide"
         warn(
@@ -56,7 +56,7 @@ def write_pptx(
             f"{', '.join(numbers)}). To get a picture, put it on a line of its own as $$...$$"
         )
     drawings = [drawing for page in pages for block in page["blocks"] if (drawing := _drawing(block))]
-    images = iter(render(drawings, "png"))
+    images = iter(render(drawings, "png", file.parent))
     title = next((strip_markup(slide.headline) for slide in slides if slide.kind == "title"), file.stem)
     deck = new_presentation(title, footer)
     for number, page in enumerate(pages, 1):

@@ -94,22 +94,32 @@ def test_a_failure_leaves_the_earlier_pdf_alone(browser, tmp_path, monkeypatch, 
 
 
 @needs_unix_signals
-def test_ctrl_c_ends_the_browser_and_removes_its_folders(tmp_path):
-    script, temporary = tmp_path / "browser.py", tmp_path / "temporary"
+@pytest.mark.parametrize("call", ["render(['<svg/>'], 'png', out)", "print_pdf(out / 'talk.html')"])
+def test_ctrl_c_ends_the_browser_and_removes_its_folders(tmp_path, call):
+    script, temporary, out = tmp_path / "browser.py", tmp_path / "temporary", tmp_path / "slides"
     temporary.mkdir()
+    out.mkdir()
     interrupt = f"start_child(); tempfile.mkdtemp(); os.kill(os.getppid(), {signal.SIGINT:d}); {LINGER}"
     wait_until_read = "print(' ' * 2_000_000, flush=True)\n"  # This is more than a pipe holds.
     script.write_text(PRELUDE + wait_until_read + interrupt, "utf-8")
     (tmp_path / "chromium").write_text(f'#!/bin/sh\nexec "{sys.executable}" "{script}"\n', "utf-8")
     (tmp_path / "chromium").chmod(0o755)
-    program = """
+    program = f"""
+from pathlib import Path
 from kubedev.tools.jupyter import kernels
+from kubedev.tools.slides.handout import print_pdf
 from kubedev.tools.slides.images import render
 kernels.adopt_orphans = lambda: None  # macOS can't do this.
 kernels.exit_on_signals()
-render(["<svg/>"], "png")
+out = Path({str(out)!r})
+{call}
 """
     variables = {**os.environ, "TMPDIR": str(temporary), "PATH": f"{tmp_path}:{os.environ['PATH']}"}
     assert subprocess.run([sys.executable, "-c", program], env=variables).returncode == 130
     assert child_ends(tmp_path)
-    assert list(temporary.iterdir()) == []
+    assert [*temporary.iterdir(), *out.iterdir()] == []
+
+
+def test_chrome_is_told_not_to_clone_its_app(browser):
+    browser("print(f'<html>{flags[\"--disable-features\"]}</html>')")
+    assert "MacAppCodeSignClone" in handout.run_browser("--dump-dom")

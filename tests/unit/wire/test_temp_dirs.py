@@ -114,3 +114,13 @@ def test_without_locks_a_process_removes_only_its_own_folders(tmp_path, monkeypa
         assert set(tmp_path.iterdir()) == {theirs, *mine}
         remove_abandoned_folders(str(tmp_path), include_own=True)
     assert list(tmp_path.iterdir()) == [theirs]
+
+
+def test_the_folder_until_exit_is_replaced_and_locked_if_something_deletes_it():
+    first = temp_dirs.folder_until_exit()
+    assert temp_dirs.folder_until_exit() == first
+    shutil.rmtree(first)
+    plugin = Path(temp_dirs.folder_until_exit(), "main")
+    plugin.mkdir(parents=True)
+    remove_abandoned_folders(str(plugin.parents[1]))
+    assert plugin.exists()
