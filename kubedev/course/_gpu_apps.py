@@ -19,9 +19,19 @@ def gpu_cluster(*nodes: Any, name: str = "cluster") -> Cluster:
 
 def configure_plugin(cluster: Cluster, config: str) -> None:
     """Install the plugin if necessary, and restart it with this text as its config file."""
+    write_plugin_config(cluster, config)
+    restart_plugin(cluster)
+
+
+def write_plugin_config(cluster: Cluster, config: str) -> None:
+    """Install the plugin if necessary, and set the config file that it reads at its next start."""
     cluster.apply(f"{PLUGIN}-config")
     patch = json.dumps({"data": {"config.yaml": f"version: v1\n{config}\n"}})
     cluster.kubectl(f"-n kube-system patch configmap {PLUGIN} -p '{patch}'")
+
+
+def restart_plugin(cluster: Cluster) -> None:
+    """Replace the plugin's pods."""
     cluster.kubectl(f"-n kube-system delete pods -l app={PLUGIN}")
 
 

@@ -9,6 +9,8 @@ from kubedev.course._gpu_apps import (
     deployment,
     gpu_cluster,
     pods_of,
+    restart_plugin,
+    write_plugin_config,
 )
 from kubedev.course._repairs import (
     MANUAL_PLUGIN_HINTS,
@@ -27,11 +29,13 @@ _SMALL, _MEDIUM, _LARGE = "nvidia.com/mig-1g.10gb", "nvidia.com/mig-2g.20gb", "n
 
 def _start() -> Cluster:
     cluster = gpu_cluster(2, name="broken")
-    configure_plugin(cluster, "flags:\n  migStrategy: single")
+    write_plugin_config(cluster, "flags:\n  migStrategy: single")
     cluster.label("nvidia.com/mig.config=all-balanced")
+    cluster.advance(360)  # The kubelet keeps a dead plugin's capacity for five minutes.
+    # The pods come after that wait, so it adds to neither the plugin's backoff nor the time that a rollout has taken.
+    restart_plugin(cluster)
     cluster.apply(deployment("notebook", {_SMALL: 1}, "8Gi", replicas=4))
     cluster.apply(deployment("chatbot", {_MEDIUM: 1}, "30Gi"))
-    cluster.advance(360)  # The kubelet keeps a dead plugin's capacity for five minutes.
     return cluster
 
 

@@ -80,3 +80,19 @@ def test_the_plugins_pod_sees_every_mig_instance_and_a_workload_only_its_own():
         cluster.advance(20)
         assert cluster.kubectl(f"exec {PLUGIN} -- nvidia-smi -L").count("UUID: MIG-") == 2 * 4
         assert cluster.kubectl("exec deploy/notebook -- nvidia-smi -L").count("UUID: MIG-") == 1
+
+
+@pytest.mark.parametrize("wait", ["rollout status deployment notebook", 15, 700])
+def test_waiting_for_the_plugins_next_start_solves_the_repartitioned_node(wait):
+    lab = load_lesson("16")
+    with lab.explore("repartitioned-node") as cluster:
+        config = json.dumps({"data": {"config.yaml": "{version: v1, flags: {migStrategy: mixed}}"}})
+        cluster.kubectl(f"-n kube-system patch configmap nvidia-device-plugin -p '{config}'")
+        path = "/spec/template/spec/containers/0/resources"
+        patch = [{"op": "replace", "path": path, "value": {"limits": {"nvidia.com/mig-3g.40gb": 1}}}]
+        cluster.kubectl(f"patch deployment chatbot --type=json -p '{json.dumps(patch)}'")
+        if isinstance(wait, str):
+            cluster.kubectl(wait)
+        else:
+            cluster.advance(wait)
+        assert lab.check(cluster).passed
