@@ -148,9 +148,8 @@ def describe_kubelet_effect(before: "ClusterState", node: str, effect: k.Effect)
             values = {"pod": pod.name if pod else uid, "phase": phase, "reason": reason, "message": message}
             if pod is None or not _changes_only_conditions(pod, effect):
                 yield "api", kubelet, API_SERVER, "pod-status-why" if reason else "pod-status", values
-        case k.PodTerminated(uid):
-            pod = before.store.pods.get(uid)
-            yield "api", kubelet, API_SERVER, "pod-gone", {"pod": pod.name if pod else uid}
+        case k.PodTerminated(uid) if uid in before.store.pods:  # A force-deleted pod is already gone.
+            yield "api", kubelet, API_SERVER, "pod-gone", {"pod": before.store.pods[uid].name}
         case k.StartContainer(uid, name):
             envs = ", ".join(f"{n}={v}" for n, v in effect.envs)
             yield (
