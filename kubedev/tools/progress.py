@@ -1,9 +1,13 @@
 """`kubedev progress`: show the questions answered and exercises solved, for one student or a whole class."""
 
+import os
+import shlex
 import sys
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from glob import glob
 from pathlib import Path
+from subprocess import list2cmdline
 
 from rich.console import Console
 from rich.table import Table
@@ -11,6 +15,7 @@ from rich.table import Table
 from kubedev.console import Parser, describe_error, escape_control_chars
 from kubedev.lab.progress_file import FILE
 from kubedev.lab.teaching._tasks import read_course
+from kubedev.lab.teaching.lesson import STUDENT_MARKER
 from kubedev.tools._results.files import Student, read_students
 from kubedev.tools._results.merge import merge_students
 from kubedev.tools._results.report import results_csv, results_html
@@ -66,6 +71,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     students, notes = read_students(options.folders or [work_folder()])
     _print_notes(notes)
     if not students:
+        if not options.folders:
+            _print_notes(list(_point_to_student_copies()))
         return 1
     try:
         students, merge_notes = merge_students(students, by_name=options.merge, pairs=options.same)
@@ -95,6 +102,15 @@ def main(argv: Sequence[str] | None = None) -> int:
         rows = [(lab.number, totals(lab, tasks, student)) for student in students for lab, tasks in labs]
         console.print(_for_terminal(totals_table(ui_text("progress.lab"), rows)))
     return 0
+
+
+def _point_to_student_copies() -> Iterator[str]:
+    """Name the student copies that are here, because `kubedev lab --student` saves its answers in them."""
+    for marker in sorted([*glob(str(STUDENT_MARKER)), *glob(f"*/{STUDENT_MARKER}")]):
+        folder = Path(marker).parent
+        argument = f"./{folder}" if folder.name.startswith("-") else str(folder)
+        quoted = list2cmdline([argument]) if os.name == "nt" else shlex.quote(argument)
+        yield ui_text("progress.student-copy", folder=folder.absolute(), argument=quoted)
 
 
 def _print_notes(notes: Sequence[str]) -> None:

@@ -4,6 +4,7 @@ import csv
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -310,3 +311,18 @@ def test_damaged_uploads_in_the_subfolders_of_an_unused_lab_folder_are_named(tmp
     assert students == []
     for upload, note in zip(uploads, notes, strict=True):
         assert upload in note.replace(os.sep, "/")
+
+
+@pytest.mark.parametrize("name", ["kubedev-student", "my class"])
+def test_without_answers_a_student_copy_is_named(name, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(progress, "work_folder", lambda: tmp_path / "labs")
+    for folder in ("labs", "unrelated", name):
+        Path(folder).mkdir()
+    Path(name, ".kubedev-student").touch()
+    assert progress.main([]) == 1
+    printed = capsys.readouterr().out
+    assert shlex.split(printed.splitlines()[-1].rpartition(": ")[2]) == ["kubedev", "progress", name]
+    assert "unrelated" not in printed
+    assert progress.main(["unrelated"]) == 1
+    assert name not in capsys.readouterr().out
