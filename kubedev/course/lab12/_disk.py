@@ -41,7 +41,7 @@ def disk_fills_up() -> Question:
             ),
         ],
         answer=evicted,
-        explanation="**Here, `trainer` goes first because it has written more, although `inference` filled the disk.** "
+        explanation="**Here, `trainer` goes first because it wrote more, although `inference` caused the shortage.** "
         "Both pods have the same priority and are over their request of 0, and `trainer` is 90 GiB over. To protect "
         "it, request `ephemeral-storage`, or write large files to a persistent volume.",
     )
