@@ -101,7 +101,7 @@ def _aligns_by_socket(turn: Turn) -> bool:
 
 def _explain_acceptance(turn: Turn) -> str:
     if turn.record.kubelet.topology.policy == NONE:
-        return "By default, the kubelet picks each resource without regard to the others. That is the policy `none`."
+        return "By default, the kubelet picks each resource without regard to the others. This policy is called `none`."
     unlocated = [turn.amount(hints.request, hints.resource) for hints in turn.hints if hints.hints is None]
     if turn.merge is None or len(unlocated) == len(turn.hints):
         return (

@@ -164,7 +164,7 @@ def _criteria(trial: NodeTrial) -> tuple[tuple[str, str], ...]:
     return (
         ("Budgets\nviolated", str(trial.num_pdb_violations)),
         ("Highest victim\npriority", str(max(priorities))),
-        ("Count (sum\nof priorities)", f"{len(priorities)} ({sum(priorities)})"),
+        ("Count\n(then sum)", f"{len(priorities)} ({sum(priorities)})"),
         ("Number\nof victims", str(len(priorities))),
         ("Latest\nstart", f"{started:g} s"),
     )
