@@ -74,10 +74,9 @@ class NewerShortages:
     def _find_dra_candidates(self, resource: str) -> dict[str, NodeInfo]:
         """Return the nodes that don't advertise a resource but may have its devices, starting with the likely ones."""
         others = {info.name: info for info in self._view.nodes if not info.allocatable.get(resource)}
+        kinds = {resource, whole_device_resource(resource)}
         likely = {
-            name: info
-            for name, info in others.items()
-            if find_evidence(info.node, resource) or find_evidence(info.node, whole_device_resource(resource))
+            name: info for name, info in others.items() if any(find_evidence(info.node, one) for one in kinds)
         }
         return likely | others if self._has_claims else likely
 
