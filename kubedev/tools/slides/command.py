@@ -329,7 +329,7 @@ def _write_outputs(
     if args.check:
         yield from _check(slides, args.footer, file.with_suffix(".png"))
     elif slides and any(source.mine for source in sources):
-        yield from (_warning(file.stem, problem) for problem in _misfits(slides, args.footer, file.parent))
+        yield from (_warning(file.stem, problem) for problem in _misfits(slides, args))
     if unreplaced:
         raise BrokenLabError("the deck was written, but without each --headline that is listed above")
 
@@ -341,10 +341,10 @@ def _layout_hint(document: NotebookNode) -> str:
     return ui_text("slides.whole-notebook.extension")
 
 
-def _misfits(slides: Sequence[Slide], footer: str, out: Path) -> list[str]:
+def _misfits(slides: Sequence[Slide], args: argparse.Namespace) -> list[str]:
     """Return a sentence about each slide that doesn't fit."""
     try:
-        inspection = inspect_talk(slides, footer=footer, out=out)
+        inspection = inspect_talk(slides, footer=args.footer, out=args.out)
     except RuntimeError as error:
         return [f"can't tell whether everything fits on its slide: {error}"]
     return [*inspection.problems, *inspection.splits]

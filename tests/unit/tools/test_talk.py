@@ -340,7 +340,7 @@ def test_a_tour_that_was_pasted_without_its_setup_is_reported():
 @pytest.fixture
 def own_notebook(tmp_path, monkeypatch):
     monkeypatch.setattr(command, "record", lambda _path, document: (document, {}))
-    monkeypatch.setattr(command, "_misfits", lambda _slides, _footer: [])  # It starts a browser.
+    monkeypatch.setattr(command, "_misfits", lambda _slides, _args: [])  # It starts a browser.
     nbformat.write(notebook(*SECTIONS, code("%load_ext kubedev")), tmp_path / "mine.ipynb")
     return tmp_path / "mine.ipynb"
 
