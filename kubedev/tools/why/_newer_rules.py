@@ -71,12 +71,16 @@ def find_gaps_in_device_classes(view: SchedulerView, inventory: Inventory, pod: 
         return []
     for name in compute_pod_resource_request(pod).scalar_resources:
         if "/" in name and not any(info.allocatable.get(name) for info in view.nodes):
-            task = (
-                f"tell whether a DRA driver provides {name}. That is possible by default since "
-                f"{UNMODELED_SINCE[DRA_LATER_FEATURES_ON]}, and your cluster runs {cluster_version(view.rules)}"
-            )
-            return inventory.find_gaps("DeviceClass", task)
+            return inventory.find_gaps("DeviceClass", describe_dra_question(view, name))
     return []
+
+
+def describe_dra_question(view: SchedulerView, devices: str) -> str:
+    """Return the words that follow "kubedev can't" if a DRA driver may provide these devices."""
+    return (
+        f"tell whether a DRA driver provides {devices}. That is possible by default since "
+        f"{UNMODELED_SINCE[DRA_LATER_FEATURES_ON]}, and your cluster runs {cluster_version(view.rules)}"
+    )
 
 
 def _skipped_slices(slices: Sequence[ResourceSlice]) -> dict[str, ResourceSlice]:

@@ -6,21 +6,22 @@ from contextlib import suppress
 from functools import cache, cached_property
 
 from kubedev.api.field_reader import FieldError, Fields
-from kubedev.api.names import CPU
-from kubedev.api.requests import compute_pod_resource_request
+from kubedev.api.requests import Resource, compute_pod_resource_request
 from kubedev.api.types.pod_resources import is_resize_infeasible
-from kubedev.api.versions import DRA_LATER_FEATURES_ON, NEWER_POD_FIELDS, UNMODELED_SINCE
+from kubedev.api.versions import DRA_LATER_FEATURES_ON, NEWER_POD_FIELDS
 from kubedev.core.fits import InsufficientResource
 from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.cache.snapshot import NodeChecker
 from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.queue.queued_pod import key_of
-from kubedev.tools.dump.detect_version import cluster_version, has_unmodeled
+from kubedev.tools.dump.detect_version import has_unmodeled
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.missing_kinds import Gap, Inventory
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why._containers import pod_status
+from kubedev.tools.why._newer_rules import describe_dra_question
 from kubedev.tools.why._plugins.hardware import find_evidence
+from kubedev.tools.why.amounts import amounts_by_name
 from kubedev.tools.why.rejection_groups import shortages_in
 from kubedev.tools.why.remedies.other_resources import whole_device_resource
 
@@ -34,8 +35,9 @@ class NewerShortages:
 
     def find_gaps(self, decision: Decision) -> list[Gap]:
         """Ask for DeviceClasses if a node lacks only devices that a DRA driver may provide there."""
-        rules = self._view.rules
-        if not has_unmodeled(rules, DRA_LATER_FEATURES_ON) or not self._inventory.lacks("DeviceClass"):
+        if not has_unmodeled(self._view.rules, DRA_LATER_FEATURES_ON) or not self._inventory.lacks(
+            "DeviceClass"
+        ):
             return []
         names = [name for name in compute_pod_resource_request(decision.pod).scalar_resources if "/" in name]
         for name in names:
@@ -43,10 +45,7 @@ class NewerShortages:
                 lacking = [shortage.resource_name for shortage in _shortages(decision, node)]
                 is_explained = all(one in names and node in self._dra_candidates(one) for one in lacking)
                 if lacking and is_explained and self._passes_other_filters(decision, info):
-                    task = (
-                        f"tell whether a DRA driver provides {name} on {node}. That is possible by default since "
-                        f"{UNMODELED_SINCE[DRA_LATER_FEATURES_ON]}, and your cluster runs {cluster_version(rules)}"
-                    )
+                    task = describe_dra_question(self._view, f"{name} on {node}")
                     return self._inventory.find_gaps("DeviceClass", task, can_change_verdict=self._has_claims)
         return []
 
@@ -123,5 +122,4 @@ def _excess(pod: Fields) -> Counter[str]:
 
 
 def _amounts(fields: Fields, key: str) -> Counter[str]:
-    quantities = fields.quantities(key).items()
-    return Counter({name: one.milli_value() if name == CPU else one.value() for name, one in quantities})
+    return Counter(amounts_by_name(Resource.of(fields.quantities(key))))

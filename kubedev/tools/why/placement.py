@@ -227,7 +227,14 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
             preemption = preemption_of(decision) if decision is not None else None
             if preemption is not None and preemption.node_name:
                 evictions[key] = preemption, priority_of(pod)
-    placement = Placement(
-        before, view, placed, unscheduled_messages, tuple(resource_names), evictions, existing_with_same_name
+    return Placement(
+        before,
+        view,
+        placed,
+        unscheduled_messages,
+        tuple(resource_names),
+        evictions,
+        existing_with_same_name,
+        failures=failures,
+        several_fit=several_fit,
     )
-    return replace(placement, failures=failures, several_fit=several_fit)
