@@ -1,13 +1,10 @@
 """`kubedev progress`: show the questions answered and exercises solved, for one student or a whole class."""
 
-import os
-import shlex
 import sys
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from glob import glob
 from pathlib import Path
-from subprocess import list2cmdline
 
 from rich.console import Console
 from rich.table import Table
@@ -107,10 +104,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _point_to_student_copies() -> Iterator[str]:
     """Name the student copies that are here, because `kubedev lab --student` saves its answers in them."""
     for marker in sorted([*glob(str(STUDENT_MARKER)), *glob(f"*/{STUDENT_MARKER}")]):
-        folder = Path(marker).parent
-        argument = f"./{folder}" if folder.name.startswith("-") else str(folder)
-        quoted = list2cmdline([argument]) if os.name == "nt" else shlex.quote(argument)
-        yield ui_text("progress.student-copy", folder=folder.absolute(), argument=quoted)
+        yield ui_text("progress.student-copy", folder=Path(marker).parent.absolute())
 
 
 def _print_notes(notes: Sequence[str]) -> None:

@@ -4,7 +4,6 @@ import csv
 import json
 import os
 import re
-import shlex
 import shutil
 import subprocess
 import sys
@@ -322,7 +321,7 @@ def test_without_answers_a_student_copy_is_named(name, tmp_path, monkeypatch, ca
     Path(name, ".kubedev-student").touch()
     assert progress.main([]) == 1
     printed = capsys.readouterr().out
-    assert shlex.split(printed.splitlines()[-1].rpartition(": ")[2]) == ["kubedev", "progress", name]
+    assert str(Path(name).absolute()) in printed
     assert "unrelated" not in printed
     assert progress.main(["unrelated"]) == 1
     assert name not in capsys.readouterr().out
