@@ -155,6 +155,12 @@ def test_diagrams_work_for_other_clusters(count, gpus):
     assert len(search.tables[0].rows) == min(gpus, 16) + 2
 
 
+def test_the_comparison_shows_the_count_and_the_sum_of_the_victims():
+    """For 6 GPUs, the victims on gpu-node-1 have the priorities 500, 100 and 100."""
+    texts = [text for text, _ in lab.which_node_explorer(6, 800).canvas.texts]
+    assert ["3", "700"] in [re.findall(r"\d+", text) for text in texts]
+
+
 @pytest.mark.parametrize("priority", [800, 2000])
 @pytest.mark.parametrize("gpus", range(1, 9))
 def test_a_count_and_a_sum_do_not_read_as_one_number(gpus, priority):
