@@ -121,7 +121,9 @@ _RELEASES: tuple[tuple[str, str, set[str]], ...] = (
 DRA_LATER_FEATURES_ON = "DRALaterFeaturesOnByDefault"  # such as device taints and extended resources
 DRA_SKIPS_UNUSABLE_POOLS = "DRASkipsUnusablePools"  # 134466
 NEWER_POD_FIELDS = "AcceptsNewerPodFields"  # Pods and nodes have fields that `api.parsing` doesn't know.
-NEWER_SCORING = "ScoresNodesDifferently"  # Claims' first choices, image volumes, and from 1.36 the balance.
+NEWER_SCORING = (
+    "ScoresNodesDifferently"  # It counts `firstAvailable` and image volumes, and 1.36 changed more.
+)
 
 UNMODELED_SINCE: Mapping[str, str] = {
     DRA_LATER_FEATURES_ON: "1.36",

@@ -3,9 +3,8 @@
 Only this machine can connect to the server.
 
 The settings in `jupyter/` give JupyterLab a clean layout. The server keeps those settings and all of its own files
-in a private folder that is deleted at exit, so nothing is created in the user's home directory. If the user has
-JupyterLab settings of their own, those still apply. The page that sends the browser to the server is the one
-exception, as `_redirect_file` explains.
+in a private folder that is deleted at exit, except for the page that redirects the browser (see `_redirect_file`).
+If the user has JupyterLab settings of their own, those still apply.
 """
 
 import json
@@ -143,7 +142,7 @@ def _hide_jupyterlite(_handler: object, page_config: dict[str, Any]) -> dict[str
 
 @contextmanager
 def _redirect_file(labs: Path, default: str) -> Iterator[str]:
-    """Yield a path for the page that takes the browser to the server, and that contains the server's token.
+    """Yield a path for the page that redirects the browser to the server. That page contains the server's token.
 
     Ubuntu's browsers are snaps, which can't read /tmp or the hidden entries directly in the home folder. So the page
     goes next to the labs, unless that folder is read-only or can't keep a file private.

@@ -49,7 +49,7 @@ def temp_folder(base: os.PathLike[str] | None = None, *, hidden: bool = False) -
 
 
 def folder_until_exit() -> str:
-    """Return a folder in TMPDIR that is removed when Python exits. It only changes if something has deleted it."""
+    """Return a folder in TMPDIR that is removed when Python exits. If something has deleted it, create a new one."""
     if not os.path.isdir(_folder_until_exit()):
         _folder_until_exit.cache_clear()
     return _folder_until_exit()
@@ -91,7 +91,7 @@ def remove_folder(path: str) -> None:
 
 
 def bases_in_use() -> set[str]:
-    """Return the folders in which this process has created a temporary folder that it hasn't removed yet."""
+    """Return the parent folders of this process's temporary folders."""
     return {os.path.dirname(path) for path in _own_folders.copy()}
 
 

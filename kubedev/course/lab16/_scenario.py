@@ -32,7 +32,7 @@ def _start() -> Cluster:
     write_plugin_config(cluster, "flags:\n  migStrategy: single")
     cluster.label("nvidia.com/mig.config=all-balanced")
     cluster.advance(360)  # The kubelet keeps a dead plugin's capacity for five minutes.
-    # The pods come after that wait, so it adds to neither the plugin's backoff nor the time that a rollout has taken.
+    # Create the pods afterward, or the wait would grow the plugin's backoff and use up the Deployments' deadline.
     restart_plugin(cluster)
     cluster.apply(deployment("notebook", {_SMALL: 1}, "8Gi", replicas=4))
     cluster.apply(deployment("chatbot", {_MEDIUM: 1}, "30Gi"))

@@ -91,7 +91,7 @@ class SkippedObjects:
         """Record a workload, such as a Deployment, that seems to come from a manifest instead of an API server.
 
         If the dump has none of the workload's pods, `report` suggests passing the manifest with -f. A simulated
-        cluster gives a workload no UID, so there it is recognized by having both a creation time and a status.
+        cluster's workloads have no UID, so a workload with a creation time and a status doesn't count as a manifest.
         """
         if len(self._handwritten_workloads) >= MAX_WORKLOADS_REPORTED:
             return

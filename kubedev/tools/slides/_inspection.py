@@ -50,7 +50,7 @@ def inspect_talk(
     """Lay out a talk. If `sheet` is given, write a PNG of all slides there. Raises RuntimeError on failure.
 
     If `editable` is true, a formula in a line of text is laid out as LaTeX, because a text box can't hold a picture.
-    The browser's page is kept in the folder `out` meanwhile, or else in TMPDIR.
+    The browser's page is written to a temporary folder in `out`, or in TMPDIR by default.
     """
     rows = math.ceil(len(slides) * _SLIDES_PER_PLANNED_SLIDE / _SHEET_COLUMNS)
     with temp_folder(out) as folder:

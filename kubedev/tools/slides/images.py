@@ -81,8 +81,8 @@ def bare_svg(figure: Figure, size: tuple[float, float] | None = None) -> str:
 def render(pictures: Sequence[str | Chart], image_format: Format, out: Path | None = None) -> list[bytes]:
     """Convert SVG text and charts to images, and return each image's bytes.
 
-    The browser is started at most once, with a page in the folder `out` or else in TMPDIR. Raises RuntimeError
-    if it fails.
+    The browser is started at most once. Raises RuntimeError if it fails. Its page is written to a temporary folder in
+    `out`, or in TMPDIR by default.
     """
     jobs = [picture.figure if isinstance(picture, Chart) else picture for picture in pictures]
     has_charts = any(isinstance(picture, Chart) for picture in pictures)

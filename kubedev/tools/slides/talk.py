@@ -105,11 +105,11 @@ def plan_talk(
 
 
 def _add_version(slides: list[Slide], notebook: NotebookNode, additions: Additions) -> None:
-    """Name the version on the lab's title slide, or on an instructor's own if most of the notebook is the lab."""
+    """Put the version on the lab's title slide. If an instructor replaced that slide, put it on theirs."""
     own_ids = {notebook.cells[index].get("id", "") for index in additions.cells}
     titles = [slide for slide in slides if slide.kind == "title"]
     candidates = [slide for slide in titles if slide.cell not in own_ids]
-    if len(additions.cells) < len(notebook.cells) / 2:
+    if len(additions.cells) < len(notebook.cells) / 2:  # Otherwise, the notebook is mostly their own.
         candidates += titles
     if candidates:
         candidates[0].version = additions.version

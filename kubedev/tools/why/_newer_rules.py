@@ -61,7 +61,7 @@ def describe_changed_scoring(view: SchedulerView) -> str:
         return ""
     return (
         f"Several nodes fit. Since {UNMODELED_SINCE[NEWER_SCORING]}, the scheduler scores nodes differently than "
-        "kubedev does, so it may pick another of them."
+        "kubedev does, so it may pick a different node."
     )
 
 

@@ -50,7 +50,7 @@ class NewerShortages:
         return []
 
     def describe_resizes(self, decision: Decision) -> Iterator[str]:
-        """Yield a doubt if the pod would fit on a node, were it not for a resize that its kubelet has rejected."""
+        """Yield a doubt if only another pod's rejected resize keeps this pod off a node."""
         if not has_unmodeled(self._view.rules, NEWER_POD_FIELDS):
             return
         for info, resized, excess in self._rejected_resizes:
@@ -58,8 +58,9 @@ class NewerShortages:
             is_explained = all(one.requested <= one.free + excess[one.resource_name] for one in shortages)
             if shortages and is_explained and self._passes_other_filters(decision, info):
                 yield (
-                    f"The kubelet rejected a resize of the pod-level resources of {resized}, which kubedev doesn't "
-                    f"model. Newer schedulers count the old requests, so {key_of(decision.pod)} may fit on {info.name}."
+                    f"The kubelet rejected a resize of the pod-level resources of {resized}. kubedev counts the new "
+                    f"requests, but newer schedulers count the old ones, so {key_of(decision.pod)} may fit on "
+                    f"{info.name}."
                 )
                 return
 
@@ -94,7 +95,7 @@ class NewerShortages:
 
     @cached_property
     def _rejected_resizes(self) -> list[tuple[NodeInfo, str, Counter[str]]]:
-        """Each node with such resizes, one of the resized pods, and how much too much kubedev counts for them."""
+        """Each node with a rejected resize, one of the resized pods, and the amounts that kubedev overcounts."""
         found = []
         for info in self._view.nodes:
             excess, resized = Counter[str](), ""
