@@ -182,11 +182,13 @@ def find_failing_holders(
     claimants = {key for group in groups for one in group.device_requests for key in one.holding_pods}
     holders = [dump.pods[key] for key in sorted(claimants) if key in dump.pods]
     for group in groups:
-        short = [one.resource for one in group.causes if one.kind == "in use" and "/" in one.resource]
-        if not short:
-            continue
+        held = [one.resource for one in group.causes if one.kind in ("in use", "unhealthy")]
+        needed = {one.resource_name: one.requested for one in group.shortages}
         for info in filter(None, map(view.node, group.nodes)):
-            holders += (one.pod for one in info.pods if any(map(one.resource.get, short)))
+            # If the request exceeds allocatable, as when the plugin is down, removing a pod can't help.
+            short = [name for name in held if "/" in name and needed[name] <= info.allocatable.get(name)]
+            if short:
+                holders += (one.pod for one in info.pods if any(map(one.resource.get, short)))
     holders = [pod for pod in holders if pod.deletion_timestamp is None]  # The others are meant to exit.
     blockers = ((pod, find_blocker(dump, pod)) for pod in holders[:MAX_CHECKED_HOLDERS])
     return [(pod, blocker) for pod, blocker in blockers if blocker and blocker.is_failing]

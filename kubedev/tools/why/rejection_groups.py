@@ -164,6 +164,7 @@ def build_group(
         taint,
         (
             *details,
+            *describe_unallocatable_devices(info.node, causes),
             *describe_claim_failure(view, pod, status, failed),
             *describe_overflows((), [info] if shortages else ()),
         ),
@@ -181,6 +182,17 @@ def describe_first_nodes(
     )
     if len(members) > MAX_DETAILED_NODES:
         yield f"Details for {format_count(len(members) - MAX_DETAILED_NODES, 'more node')} are not shown."
+
+
+def describe_unallocatable_devices(node: Node, causes: Iterable[Cause]) -> Iterator[str]:
+    """Point out failed devices of a resource that is short, unless the cause is already about them."""
+    for cause in causes:
+        name = cause.resource
+        if cause.kind != "unhealthy" and count_unhealthy(name, node):
+            yield (
+                f"Node {node.name} has {node.capacity[name]} {name} in its capacity but {node.allocatable[name]} "
+                "allocatable, so devices are unhealthy or have been withdrawn."
+            )
 
 
 def shortages_in(status: Status) -> tuple[InsufficientResource, ...]:

@@ -202,7 +202,11 @@ def _diagnose_pod(dump: Dump, plugin: Plugin, node: Node, resource: str, request
             "or the plugin may have lost its connection to the kubelet."
         )
     else:
-        is_broken, problem = True, "The plugin is running, but it has found or registered no devices."
+        is_broken = True
+        problem = (
+            f"The plugin is running, but the node offers no {resource}. The plugin may have found no devices, "
+            "failed to register, or lost its connection to the kubelet."
+        )
     return Diagnosis(plugin, problem, (subject, how_to_read_log(pod)), is_broken)
 
 
