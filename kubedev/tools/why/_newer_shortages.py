@@ -100,8 +100,9 @@ class NewerShortages:
         for info in self._view.nodes:
             excess, resized = Counter[str](), ""
             for pod in (one.pod for one in info.pods if one.pod.resources is not None):
+                read = self._dump.pod_documents.get(key_of(pod))  # A newly placed pod has none.
                 with suppress(FieldError):
-                    if amounts := _excess(Fields.of(self._dump.pod_documents[key_of(pod)]())):
+                    if read and (amounts := _excess(Fields.of(read()))):
                         excess, resized = excess + amounts, key_of(pod)
             if resized:
                 found.append((info, resized, excess))

@@ -6,7 +6,12 @@ import pytest
 
 from kubedev import Cluster
 from kubedev.__main__ import main
-from kubedev.tools.dump.scheduler_view import SchedulerView
+from kubedev.api.objects import Pod
+from kubedev.tools.dump.dump import read_dump
+from kubedev.tools.dump.scheduler_view import SchedulerView, build_view
+from kubedev.tools.dump.select_pods import SelectedPod
+from kubedev.tools.why.placement import place_with_caveats
+from kubedev.tools.why.report import build_report
 from tests.support.why_world import GPU, dump, node, pod
 
 TAINT = {"taints": [{"key": "team", "value": "other", "effect": "NoSchedule"}]}
@@ -144,6 +149,17 @@ def test_a_rejected_resize_matters_if_it_keeps_the_pod_off_a_node(ask, objects, 
     assert report["certain"] == is_certain
     assert is_certain or "default/db" in report["uncertain"][0]
     assert ask(objects, pod("web", **requests), version="v1.34.3")["certain"]
+
+
+@pytest.mark.parametrize(("others", "is_certain"), [([], True), ([node("a"), resized()], False)])
+def test_a_second_round_can_use_a_view_with_pods_that_the_dump_lacks(tmp_path, others, is_certain):
+    first, second = (Pod.parse(pod(name, spec={"resources": {"requests": {"cpu": "3"}}})) for name in "xy")
+    read = read_dump([write_dump(tmp_path, [node("b"), *others], "v1.36.2")])
+    view = place_with_caveats(read, build_view(read), [first]).after
+    placement = place_with_caveats(read, view, [second])
+    report = build_report(read, view, [SelectedPod(second)], include_node_results=False, brief=False)
+    assert (list(placement.left), report["pods"][0]["scheduled"]) == (["default/y"], False)
+    assert placement.certain == report["certain"] == is_certain
 
 
 def test_place_schedules_each_pod_once(tmp_path, monkeypatch):
