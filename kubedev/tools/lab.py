@@ -145,7 +145,8 @@ def _redirect_file(labs: Path, default: str) -> Iterator[str]:
     """Yield a path for the page that redirects the browser to the server. That page contains the server's token.
 
     Ubuntu's browsers are snaps, which can't read /tmp or the hidden entries directly in the home folder. So the page
-    goes next to the labs, unless that folder is read-only or can't keep a file private.
+    goes next to the labs, unless that folder is read-only or can't keep a file private. Its path also has to be
+    UTF-8, because Jupyter assumes that when it turns the path into an address.
     """
     with ExitStack() as cleanup:
         try:
@@ -154,7 +155,8 @@ def _redirect_file(labs: Path, default: str) -> Iterator[str]:
             (folder / ".gitignore").write_text("*\n", "utf-8")  # The folder stays if the server is killed.
             page = folder / "open.html"
             page.touch(0o600)
-            path = default if page.stat().st_mode & 0o077 else str(page)
+            is_utf8 = os.fsencode(page) == str(page).encode(errors="replace")
+            path = str(page) if is_utf8 and not page.stat().st_mode & 0o077 else default
         except OSError:
             path = default
         yield path

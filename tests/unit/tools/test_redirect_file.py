@@ -1,5 +1,6 @@
 """The page with which `kubedev lab` opens a browser is where a snap can read it, and nobody else can."""
 
+import os
 import signal
 import subprocess
 import sys
@@ -87,3 +88,13 @@ def test_a_folder_that_ignores_permissions_is_not_used(tmp_path, monkeypatch):
     with lab._redirect_file(tmp_path, "default") as path:
         assert path == "default"
     assert list(tmp_path.iterdir()) == []
+
+
+def test_a_folder_whose_path_is_not_utf_8_is_not_used(tmp_path):
+    folder = tmp_path / os.fsdecode("Übungen".encode("latin-1")) / "labs"
+    folder.mkdir(parents=True)
+    (tmp_path / "link").symlink_to(folder)
+    for labs in (folder, tmp_path / "link"):
+        with lab._redirect_file(labs, "default") as path:
+            assert path == "default"
+    assert list(folder.iterdir()) == []
