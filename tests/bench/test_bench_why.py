@@ -7,7 +7,9 @@ import sys
 from typing import NamedTuple
 
 import pytest
+import yaml
 
+from kubedev.api.parsing.limits import MAX_YAML_BYTES
 from tests.bench import dump
 from tests.bench.release import LABEL, release_folder
 from tests.support.measurements import Baseline
@@ -49,6 +51,21 @@ def test_explaining_a_large_dump(benchmark, measure, tmp_path):
     measure(label.format("time"), cost.seconds, Baseline("json.loads", parsing.seconds), at_most=0.5)
     file_size = Baseline("the size of the dump", os.path.getsize(path))
     measure(label.format("memory"), cost.memory, file_size, unit="bytes", at_most=2)
+
+
+@pytest.mark.benchmark(group="why")
+def test_refusing_a_yaml_dump_that_is_too_large(benchmark, measure, tmp_path):
+    if benchmark.disabled:
+        pytest.skip("only runs with --benchmark-enable")
+    item = yaml.safe_dump([dump.pod(0, "node-0", gpu=1)])
+    small, large = tmp_path / "small.yaml", tmp_path / "large.yaml"
+    for path, count in ((small, 1), (large, MAX_YAML_BYTES // len(item) + 1)):
+        path.write_text(f"apiVersion: v1\nitems:\n{item * count}kind: List\nmetadata: {{}}\n", "utf-8")
+    cost = benchmark.pedantic(run_python, args=("-m", "kubedev", "why", str(large)), rounds=1)
+    reading = run_python("-m", "kubedev", "why", str(small))
+    assert (cost.code, reading.code) == (2, 0)
+    baseline = Baseline("a dump of one pod", reading.seconds)
+    measure("why: refuse a YAML dump that is over the limit", cost.seconds, baseline, at_most=4)
 
 
 def waiting_pod(number):

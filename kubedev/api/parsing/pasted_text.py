@@ -38,6 +38,7 @@ FAILURE = re.compile(
 )
 JSON_START = re.compile(r'^\{\s*"', re.MULTILINE)
 TOP_LEVEL_KEY = re.compile(r"^(?:([A-Za-z]\w*):(?= |$)|---)", re.MULTILINE)
+UNINDENTED_WORD = re.compile(r"\n(?![ \n]|- |\Z)(\S*)")  # `^` with re.MULTILINE would be much slower
 CONTENT = re.compile(r"^(?!---[ \t]*$)[^\S\n]*[^\s#]", re.MULTILINE)
 OBJECT = re.compile(r"""\b(?:kind|apiVersion|items|metadata|spec)["']?:|\A\s*[{\[]""")
 DESCRIBE = re.compile(r"\A\s*Name:[ \t]+\S+[ \t]*\n[A-Z][\w -]*:")
@@ -96,7 +97,10 @@ def split_segments(text: str, source: str, remarks: Remarks) -> list[Segment]:
 
     Raises InputError if the text contains only other kubectl output, such as a table or an error.
     """
-    text = _without_logs(_normalize(text), source, remarks)
+    text = _normalize(text)
+    if _is_one_yaml_list(text):  # Searching it would find nothing, and delay the caller's check of its size.
+        return [Segment(0, text)]
+    text = _without_logs(text, source, remarks)
     failures = [_shorten(line) for line in FAILURE.findall(text)]
     if warning := WARNING.search(text):
         remarks.note(f"kubedev skipped kubectl's messages in {source}, such as: {_shorten(warning[0])}")
@@ -135,6 +139,12 @@ def _normalize(text: str) -> str:
     if "\xa0" in text or "\ufeff" in text:
         text = UNICODE_INDENT.sub(lambda match: match[0].replace("\ufeff", "").replace("\xa0", " "), text)
     return textwrap.dedent(text) if text.lstrip("\n").startswith(" ") else text
+
+
+def _is_one_yaml_list(text: str) -> bool:
+    """Return whether the text is one list as `kubectl get -o yaml` writes it, and nothing else."""
+    other_keys = ["items:", "kind:", "metadata:"]
+    return text.startswith("apiVersion: v1\n") and UNINDENTED_WORD.findall(text) == other_keys
 
 
 def _without_logs(text: str, source: str, remarks: Remarks) -> str:

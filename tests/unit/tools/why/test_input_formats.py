@@ -254,6 +254,23 @@ def test_the_size_limit_applies_after_decompression():
         encodings.to_utf8(packed, 2 << 20)
 
 
+@pytest.mark.parametrize("separator", ["", "$ kubectl get pods -o yaml\n", "Warning: v1 is old\n"])
+def test_the_limit_for_yaml_applies_to_each_list_without_its_carriage_returns(monkeypatch, separator):
+    monkeypatch.setattr(documents, "SLOW_YAML_BYTES", 0)
+    monkeypatch.setattr(documents, "MAX_YAML_BYTES", max(len(as_yaml(NODES)), len(as_yaml(PODS))) + 1)
+    assert list(read(as_yaml(NODES) + separator + as_yaml(PODS)).pods) == ["default/trainer"]
+    assert read(as_yaml(NODES).replace("\n", "\r\n")).nodes
+    assert read(as_yaml(PODS).replace("\n", "\r\n")).pods
+    with pytest.raises(DumpError, match="-o json"):
+        read(as_yaml(NODES + PODS))
+
+
+def test_a_message_between_the_items_of_a_yaml_list_is_still_noticed():
+    found = read(as_yaml(NODES + PODS).replace("\n- ", "\nError from server: timeout\n- "))
+    assert list(found.pods) == ["default/trainer"]
+    assert "timeout" in found.uncertain[0]
+
+
 def test_a_url_is_not_downloaded():
     with pytest.raises(DumpError, match="curl"):
         pods_in_manifests(read(as_json(NODES)), ["https://example.invalid/job.yaml"])
