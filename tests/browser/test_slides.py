@@ -5,6 +5,7 @@ from importlib.resources import files
 from pathlib import Path
 from typing import Literal
 
+import nbformat
 import pytest
 from nbclient import NotebookClient
 from nbconvert import HTMLExporter
@@ -14,12 +15,14 @@ from playwright.sync_api import Browser, expect
 
 from kubedev.tools.slides.command import build_deck
 from kubedev.tools.slides.deck import CHART_MIME, deck_html
+from kubedev.tools.slides.talk import plan_talk
 from kubedev.tools.slides.talk_html import talk_html
 from kubedev.tools.slides.visuals import Slide
 from kubedev.views.drawing import Canvas, Diagram
 from tests.browser.looks import CHECK, FINE, PALE
 from tests.browser.slide_deck import ON_PAPER, SIZES, Slides, notebook, small_deck, window
 from tests.compatibility.old_labs.exercises import FROZEN
+from tests.conftest import ROOT
 
 pytestmark = pytest.mark.timeout(900)
 
@@ -270,6 +273,33 @@ def test_speaker_view_shows_notes_and_steps_the_audiences_diagram(chromium: Brow
     speaker.keyboard.press(key)
     expect(slides.page.locator("section.present.page .kd-steps input")).to_have_value(str(then))
     assert {request.split("?")[0] for request in slides.requests} == {deck.as_uri()}
+    slides.page.context.close()
+
+
+@pytest.mark.parametrize("minutes", [0, 30])
+def test_speaker_view_only_paces_a_talk_that_has_a_planned_time(chromium, tmp_path, minutes):
+    file = tmp_path / "talk.html"
+    file.write_text(talk_html([Slide("title", "GPUs")], minutes), "utf-8")
+    slides = Slides(window(chromium), file)
+    with slides.page.context.expect_page() as opening:
+        slides.page.keyboard.press("s")
+    opening.value.locator(".clock-value", has_text=re.compile("[1-9]")).wait_for(state="attached")
+    assert opening.value.locator(".pacing").is_visible() == bool(minutes)
+    slides.page.context.close()
+
+
+def test_the_version_is_between_a_title_slides_picture_and_its_footer(chromium, tmp_path):
+    Image.new("RGB", (900, 1200), "blue").save(tmp_path / "me.png")
+    lab = nbformat.read(ROOT / "labs/00-one-pod-one-gpu.ipynb", 4)
+    lab.cells[0].source += "\n\n![A portrait](me.png)"
+    file = tmp_path / "talk.html"
+    file.write_text(talk_html(plan_talk(lab, tmp_path).slides[:1], footer="GPU day"), "utf-8")
+    slides = Slides(window(chromium), file)
+    picture, version, footer = (
+        part.bounding_box() for part in slides.page.locator("section.page :is(img, footer)").all()
+    )
+    assert picture["y"] + picture["height"] <= version["y"]
+    assert 0 <= footer["y"] - version["y"] - version["height"] < version["height"]
     slides.page.context.close()
 
 

@@ -12,7 +12,7 @@ from typing import Self
 
 from nbformat import NotebookNode
 
-from kubedev.api.versions import DEFAULT_VERSION
+from kubedev.api.versions import DEFAULT_VERSION, VERSIONS
 from kubedev.console import read_file
 from kubedev.tools.notebooks import packaged_labs_dir
 from kubedev.tools.slides.sections import split_blocks
@@ -21,6 +21,7 @@ _GENERATED_ID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f-]{27})?")
 _LAB_IMPORT = re.compile(r"^from kubedev\.course import lab(\d\d)\b", re.M)
 _VERSIONS = dict.fromkeys(("15", "16", "17", "18"), "1.34")
 """The Kubernetes version of each lab that doesn't run the default one."""
+_NAMED_VERSION = re.compile(r"""(?:["']|--kubernetes-version[ =])v?(1\.\d+)""")
 
 
 @dataclass(frozen=True)
@@ -30,7 +31,8 @@ class Additions:
     Attributes:
         cells: The positions of the instructor's own cells.
         lab_blocks: The blocks of text in the lab that the notebook is a copy of. It's empty if it isn't a copy.
-        version: The Kubernetes version that this lab simulates. It's empty if the notebook isn't a copy of a lab.
+        version: The Kubernetes version that this lab simulates. It's empty if the notebook isn't a copy of a lab, or if
+            its code names another version.
     """
 
     cells: frozenset[int]
@@ -48,13 +50,20 @@ class Additions:
         own = (i for i, c in enumerate(notebook.cells) if c.get("id") not in lab and c.source not in known)
         blocks = tuple(block for source in lab.values() for block in split_blocks(source))
         number = _LAB_IMPORT.search("\n".join(lab.values()))
-        return cls(frozenset(own), blocks, _VERSIONS.get(number[1], DEFAULT_VERSION.name) if number else "")
+        version = _VERSIONS.get(number[1], DEFAULT_VERSION.name) if number else ""
+        return cls(frozenset(own), blocks, version if _named_versions(notebook) <= {version} else "")
 
     def is_new(self, block: str) -> bool:
         """Return whether a block of text was added to one of the course's cells, and not just reworded."""
         if block.startswith("**In newer versions.**") and "### In newer versions" in self.lab_blocks:
             return False  # In a lab that was saved with 0.5.6 or earlier, this section is a paragraph.
         return block not in self.lab_blocks and not get_close_matches(block, self.lab_blocks, 1, 0.5)
+
+
+def _named_versions(notebook: NotebookNode) -> set[str]:
+    """Return the simulated versions of Kubernetes that a notebook's code names, apart from its comments."""
+    code = "\n".join(cell.source for cell in notebook.cells if cell.cell_type == "code")
+    return VERSIONS.keys() & _NAMED_VERSION.findall(re.sub("#.*", "", code))
 
 
 def _course_cells() -> list[dict[str, str]]:

@@ -299,7 +299,8 @@ def _write_outputs(
     ]
     slides, unreplaced = reword(combine([talk.slides for talk in talks], args.title), _wording(args))
     if slides:
-        minutes = 0 if args.combine else read_outline(file.stem, runs[0][0]).minutes
+        is_whole_lab = not args.combine and sources[0].options.sections is None
+        minutes = read_outline(file.stem, runs[0][0]).minutes if is_whole_lab else 0
         html = talk_html(slides, minutes, notes=args.notes, footer=args.footer)
     else:
         html = slides_html(sources[0].notebook, *runs[0], sources[0].options, talks[0].warnings.append)
@@ -384,7 +385,7 @@ def slides_html(
     warn: Warn = lambda problem: None,
 ) -> str:
     """Return the HTML of a notebook's deck. `document` and `pictures` are the results of `record`."""
-    minutes = read_outline(notebook.stem, document).minutes
+    minutes = read_outline(notebook.stem, document).minutes if options.sections is None else 0
     if talk := _plan_talk_or_none(notebook, document, options):
         return talk_html(talk.slides, minutes, notes=options.notes)
     cells = [

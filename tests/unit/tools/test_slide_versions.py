@@ -5,7 +5,7 @@ import re
 import nbformat
 import pytest
 from bs4 import BeautifulSoup
-from nbformat.v4 import new_markdown_cell
+from nbformat.v4 import new_code_cell, new_markdown_cell
 
 from kubedev.api.versions import DEFAULT_VERSION
 from kubedev.course.lab15.clusters import VERSION
@@ -52,6 +52,25 @@ def test_an_edited_copy_names_it_once():
     assert versions(slides(notebook)) == [[], ["1.34"]]
     del notebook.cells[1]
     assert versions(slides(notebook)) == [["1.34"]]
+
+
+@pytest.mark.parametrize(
+    ("number", "code", "named"),
+    [
+        ("00", 'Cluster(version="1.34")', []),
+        ("09", "VERSION = 'v1.33.4'\nCluster(version=VERSION)", []),
+        ("09", "!kubedev why dump.json --kubernetes-version 1.34", []),
+        ("16", 'for version in ("1.34", "1.32"):\n    Cluster(version=version)', []),
+        ("16", 'Cluster(version="1.34")', ["1.34"]),
+        ("00", 'Cluster()  # Also try version="1.34".', ["1.32"]),
+        ("00", 'pod(image="busybox:1.34", cpu="1.5")', ["1.32"]),
+    ],
+)
+def test_a_copy_whose_code_names_another_version_names_none(number, code, named):
+    edited, extended = read(number), read(number)
+    next(cell for cell in edited.cells if cell.cell_type == "code").source += f"\n{code}"
+    extended.cells.append(new_code_cell(code))
+    assert versions(slides(edited)) == versions(slides(extended)) == [named]
 
 
 def test_an_instructors_own_notebook_names_none_even_with_a_cell_from_a_lab():

@@ -184,3 +184,19 @@ def test_following_the_hint_about_the_layout_makes_a_talk(
     assert main(["mine.ipynb", "--out", "talk", *re.findall(r"add (--\w+)", hint)]) == 0
     assert "--full" not in capsys.readouterr().out
     assert "talk title-slide" in next(Path("talk").glob("*.html")).read_text("utf-8")
+
+
+@pytest.mark.parametrize("layout", [[], ["--full"]])
+@pytest.mark.parametrize(
+    ("arguments", "minutes"),
+    [(["mine.ipynb"], 30), (["mine.ipynb:1"], 0), (["mine.ipynb", "--sections=2"], 0)],
+)
+def test_only_a_whole_lab_has_a_planned_time(tmp_path, monkeypatch, layout, arguments, minutes):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("kubedev.tools.slides.command.record", lambda path, document: (document, {}))
+    monkeypatch.setattr("kubedev.tools.slides.command._misfits", lambda slides, args: [])
+    cells = [cell("markdown", "# Mine"), cell("code", "%load_ext kubedev")]
+    cells += [cell("markdown", f"## {name}\n\n- A point") for name in ("First", "Second")]
+    nbformat.write(nbformat.v4.new_notebook(cells=cells, metadata={"kubedev": {"minutes": 30}}), "mine.ipynb")
+    assert main([*arguments, *layout]) == 0
+    assert f'data-minutes="{minutes}"' in Path("slides/mine.html").read_text("utf-8")

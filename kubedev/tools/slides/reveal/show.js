@@ -18,7 +18,7 @@ const reveal = new Reveal(document.querySelector(".reveal"), {
   backgroundTransition: "none",
   viewDistance: 2,
   scrollActivationWidth: null, // otherwise, a narrow window gets a scrolling page that our layout doesn't support
-  totalTime: 60 * Number(document.body.dataset.minutes),
+  totalTime: 60 * Number(document.body.dataset.minutes) || null, // with 0, the speaker would always be shown as late
   plugins: [RevealNotes],
   keyboard: {
     // Presentation remotes send the arrow keys, Space, Page Up, Page Down, F5 and Escape.
