@@ -138,8 +138,8 @@ def _choose_for_inference(function: Callable[..., Collection[str]]) -> str:
         for preferred in (set(), {"d4", "d5"})
     )
     return (
-        f"On your cluster, where d1 is unhealthy and `trainer` holds d0 and d2, your function gives `inference` "
-        f"{alone}. When the plugin recommends d4 and d5, it gives `inference` {advised}."
+        "On your cluster, d1 is unhealthy and `trainer` holds d0 and d2. When the plugin makes no recommendation, "
+        f"your function gives `inference` {alone}. When the plugin recommends d4 and d5, `inference` gets {advised}."
     )
 
 

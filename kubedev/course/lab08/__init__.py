@@ -191,7 +191,7 @@ def finished_init_container() -> Question:
         explanation=(
             "**`download` exited long ago, so it doesn't count as running.** The kubelet goes on to check `download`'s "
             "GPU, finds no healthy devices, and rejects the whole pod. It then stops `server`, which was working fine. "
-            "This is a known bug that still happens in Kubernetes 1.34. It's a race, so a plugin that registers "
+            "This is a known bug that still happens in Kubernetes 1.36. It's a race, so a plugin that registers "
             "quickly enough can avoid it."
         ),
     )
