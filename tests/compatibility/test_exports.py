@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from tests.compatibility import exports
-from tests.compatibility.releases import COMMITS, RELEASED, each_release
+from tests.compatibility.releases import COMMITS, RELEASED
 from tests.conftest import ROOT
 from tests.support.system import needs_grpc
 
@@ -20,6 +20,10 @@ GONE = (
     "kubedev.course.images:animate",
 )
 """How the names start of the helpers that only drew the repository's own images and test samples."""
+
+each_release = pytest.mark.parametrize(
+    "commit", sorted(file.parent.name for file in RELEASED.glob("*/exports.json.gz"))
+)
 
 
 def exported_by(commit):
