@@ -288,17 +288,16 @@ def test_speaker_view_only_paces_a_talk_that_has_a_planned_time(chromium, tmp_pa
     slides.page.context.close()
 
 
-def test_the_version_is_between_a_title_slides_picture_and_its_footer(chromium, tmp_path):
+def test_the_version_is_between_a_full_title_slide_and_its_footer(chromium, tmp_path):
     Image.new("RGB", (900, 1200), "blue").save(tmp_path / "me.png")
-    lab = nbformat.read(ROOT / "labs/00-one-pod-one-gpu.ipynb", 4)
-    lab.cells[0].source += "\n\n![A portrait](me.png)"
+    lab = nbformat.read(ROOT / "labs/06-numa-merge.ipynb", 4)
+    lab.cells.insert(0, new_markdown_cell("![A portrait](me.png)\n\nPlatform team\n\n- Wi-Fi\n- Lunch"))
     file = tmp_path / "talk.html"
     file.write_text(talk_html(plan_talk(lab, tmp_path).slides[:1], footer="GPU day"), "utf-8")
     slides = Slides(window(chromium), file)
-    picture, version, footer = (
-        part.bounding_box() for part in slides.page.locator("section.page :is(img, footer)").all()
-    )
-    assert picture["y"] + picture["height"] <= version["y"]
+    parts = slides.page.locator("section.present.page :is(.frame > *, footer)").all()
+    *_, content, version, footer = (part.bounding_box() for part in parts)
+    assert content["y"] + content["height"] <= version["y"]
     assert 0 <= footer["y"] - version["y"] - version["height"] < version["height"]
     slides.page.context.close()
 
