@@ -85,6 +85,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         cell = _start_cell(notebook, section)
     except (UnknownLabError, BadNotebookError, OSError) as error:
         parser.error(describe_error(error))
+    if notebook.name != notebook.name.encode(errors="replace").decode():
+        parser.error("JupyterLab can't open a notebook whose name isn't valid UTF-8, so rename the file")
     _serve(notebook, cell, options.port, open_browser=not options.no_browser and _has_browser())
     print(ui_text("lab.stopped"))
     return 0

@@ -98,3 +98,12 @@ def test_a_folder_whose_path_is_not_utf_8_is_not_used(tmp_path):
         with lab._redirect_file(labs, "default") as path:
             assert path == "default"
     assert list(folder.iterdir()) == []
+
+
+def test_a_notebook_whose_name_is_not_utf_8_gets_an_error_instead_of_a_traceback(tmp_path):
+    notebook = tmp_path / os.fsdecode("Übung.ipynb".encode("latin-1"))
+    nbformat.write(nbformat.v4.new_notebook(), notebook)
+    command = [sys.executable, "-X", "utf8", "-m", "kubedev", "lab", "--port", "0", notebook]
+    run = subprocess.run(command, env=private_environment(tmp_path / "home"), capture_output=True, timeout=60)
+    assert run.returncode == 2
+    assert b"UTF-8" in run.stderr
