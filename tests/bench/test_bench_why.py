@@ -57,14 +57,14 @@ def test_explaining_a_large_dump(benchmark, measure, tmp_path):
 def test_refusing_a_yaml_dump_that_is_too_large(benchmark, measure, tmp_path):
     if benchmark.disabled:
         pytest.skip("only runs with --benchmark-enable")
-    item = yaml.safe_dump([dump.pod(0, "node-0", gpu=1)])
+    item = yaml.safe_dump([dump.node(0)])
     small, large = tmp_path / "small.yaml", tmp_path / "large.yaml"
     for path, count in ((small, 1), (large, MAX_YAML_BYTES // len(item) + 1)):
         path.write_text(f"apiVersion: v1\nitems:\n{item * count}kind: List\nmetadata: {{}}\n", "utf-8")
     cost = benchmark.pedantic(run_python, args=("-m", "kubedev", "why", str(large)), rounds=1)
     reading = run_python("-m", "kubedev", "why", str(small))
     assert (cost.code, reading.code) == (2, 0)
-    baseline = Baseline("a dump of one pod", reading.seconds)
+    baseline = Baseline("a dump of one node", reading.seconds)
     measure("why: refuse a YAML dump that is over the limit", cost.seconds, baseline, at_most=4)
 
 
