@@ -21,9 +21,7 @@ GONE = (
 )
 """How the names start of the helpers that only drew the repository's own images and test samples."""
 
-each_release = pytest.mark.parametrize(
-    "commit", sorted(file.parent.name for file in RELEASED.glob("*/exports.json.gz"))
-)
+each_export_list = pytest.mark.parametrize("commit", [*COMMITS, "c4e3681d"])
 
 
 def exported_by(commit):
@@ -35,14 +33,14 @@ def losses(commit):
     return [line for key, entry in kept.items() for line in exports.problems(key, entry)]
 
 
-@each_release
+@each_export_list
 @needs_grpc
 def test_exported_names_keep_their_members_and_parameters(commit):
     lost = losses(commit)
     assert not lost, "\n".join(["See labs/docs/compatibility.md for how to keep these working:", *lost])
 
 
-@each_release
+@each_export_list
 @needs_grpc
 def test_import_star_provides_every_exported_name(commit):
     scopes, lost = {}, []
