@@ -147,8 +147,8 @@ def _redirect_file(labs: Path, default: str) -> Iterator[str]:
     """Yield a path for the page that redirects the browser to the server. That page contains the server's token.
 
     Ubuntu's browsers are snaps, which can't read /tmp or the hidden entries directly in the home folder. So the page
-    goes next to the labs, unless that folder is read-only or can't keep a file private. Its path also has to be
-    UTF-8, because Jupyter assumes that when it turns the path into an address.
+    goes next to the labs, unless that folder is read-only or can't keep a file private. The folder's path must also
+    be valid UTF-8, or Jupyter can't turn it into an address.
     """
     with ExitStack() as cleanup:
         try:

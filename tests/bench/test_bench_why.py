@@ -54,7 +54,7 @@ def test_explaining_a_large_dump(benchmark, measure, tmp_path):
 
 
 @pytest.mark.benchmark(group="why")
-def test_refusing_a_yaml_dump_that_is_too_large(benchmark, measure, tmp_path):
+def test_rejecting_a_yaml_dump_that_is_too_large(benchmark, measure, tmp_path):
     if benchmark.disabled:
         pytest.skip("only runs with --benchmark-enable")
     item = yaml.safe_dump([dump.node(0)])
@@ -65,7 +65,7 @@ def test_refusing_a_yaml_dump_that_is_too_large(benchmark, measure, tmp_path):
     reading = run_python("-m", "kubedev", "why", str(small))
     assert (cost.code, reading.code) == (2, 0)
     baseline = Baseline("a dump of one node", reading.seconds)
-    measure("why: refuse a YAML dump that is over the limit", cost.seconds, baseline, at_most=4)
+    measure("why: reject a YAML dump that is over the limit", cost.seconds, baseline, at_most=4)
 
 
 def waiting_pod(number):

@@ -38,7 +38,7 @@ FAILURE = re.compile(
 )
 JSON_START = re.compile(r'^\{\s*"', re.MULTILINE)
 TOP_LEVEL_KEY = re.compile(r"^(?:([A-Za-z]\w*):(?= |$)|---)", re.MULTILINE)
-UNINDENTED_WORD = re.compile(r"\n(?![ \n]|- |\Z)(\S*)")  # `^` with re.MULTILINE would be much slower
+UNINDENTED_WORD = re.compile(r"\n(?![ \n]|- |\Z)(\S*)")  # Matching `\n` is much faster than `^`.
 CONTENT = re.compile(r"^(?!---[ \t]*$)[^\S\n]*[^\s#]", re.MULTILINE)
 OBJECT = re.compile(r"""\b(?:kind|apiVersion|items|metadata|spec)["']?:|\A\s*[{\[]""")
 DESCRIBE = re.compile(r"\A\s*Name:[ \t]+\S+[ \t]*\n[A-Z][\w -]*:")
@@ -98,7 +98,7 @@ def split_segments(text: str, source: str, remarks: Remarks) -> list[Segment]:
     Raises InputError if the text contains only other kubectl output, such as a table or an error.
     """
     text = _normalize(text)
-    if _is_one_yaml_list(text):  # Searching it would find nothing, and delay the caller's check of its size.
+    if _is_one_yaml_list(text):  # There is nothing to split, and the searches below are slow on a large dump.
         return [Segment(0, text)]
     text = _without_logs(text, source, remarks)
     failures = [_shorten(line) for line in FAILURE.findall(text)]

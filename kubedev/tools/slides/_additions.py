@@ -61,7 +61,7 @@ class Additions:
 
 
 def _named_versions(notebook: NotebookNode) -> set[str]:
-    """Return the simulated versions of Kubernetes that a notebook's code names, apart from its comments."""
+    """Return the modeled Kubernetes versions that appear in a notebook's code. Comments don't count."""
     code = "\n".join(cell.source for cell in notebook.cells if cell.cell_type == "code")
     return VERSIONS.keys() & _NAMED_VERSION.findall(re.sub("#.*", "", code))
 

@@ -100,7 +100,7 @@ class NewerShortages:
         for info in self._view.nodes:
             excess, resized = Counter[str](), ""
             for pod in (one.pod for one in info.pods if one.pod.resources is not None):
-                read = self._dump.pod_documents.get(key_of(pod))  # A newly placed pod has none.
+                read = self._dump.pod_documents.get(key_of(pod))  # A newly placed pod isn't in the dump.
                 with suppress(FieldError):
                     if read and (amounts := _excess(Fields.of(read()))):
                         excess, resized = excess + amounts, key_of(pod)

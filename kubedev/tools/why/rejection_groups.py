@@ -185,13 +185,13 @@ def describe_first_nodes(
 
 
 def describe_unallocatable_devices(node: Node, causes: Iterable[Cause]) -> Iterator[str]:
-    """Point out failed devices of a resource that is short, unless the cause is already about them."""
+    """Report the unallocatable devices of each resource that the pod is short of, unless its cause already does."""
     for cause in causes:
         name = cause.resource
         if cause.kind != "unhealthy" and count_unhealthy(name, node):
             yield (
-                f"Node {node.name} has {node.capacity[name]} {name} in its capacity but {node.allocatable[name]} "
-                "allocatable, so devices are unhealthy or have been withdrawn."
+                f"On node {node.name}, the capacity of {name} is {node.capacity[name]} but allocatable is "
+                f"{node.allocatable[name]}, so at least one device is unhealthy or has been withdrawn."
             )
 
 

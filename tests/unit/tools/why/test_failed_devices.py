@@ -21,7 +21,7 @@ def trainer(requests):
 
 
 def shortages(allocatable):
-    """Yield the GPUs of a crashing pod, a healthy pod and a pod that doesn't fit, and those objects with their node."""
+    """Yield each case in which the pod doesn't fit, as the three pods' GPU counts and the cluster's objects."""
     for broken, healthy, wanted in product(range(3), range(3), range(1, CAPACITY + 2)):
         if broken + healthy + wanted > allocatable:
             holders = other_pod("broken", crashing(), gpus=broken), other_pod("web", RUNNING, gpus=healthy)
