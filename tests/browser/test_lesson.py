@@ -3,6 +3,7 @@
 import json
 
 import nbformat
+import pytest
 from playwright.sync_api import expect
 
 from kubedev.course import load_lesson
@@ -123,3 +124,21 @@ def test_the_feedback_stays_in_the_window_when_a_diagram_appears_above_it(chromi
         expect(page.locator(".kdl-explanation")).to_be_in_viewport(ratio=1, timeout=5000)
         page.get_by_role("button", name="Try again").click()
         expect(page.get_by_role("radio").first).to_be_in_viewport(timeout=5000)
+
+
+@pytest.mark.parametrize("number", ["04", "05", "14"])
+def test_a_tour_keeps_its_views_open_and_its_buttons_in_the_window(chromium, number):
+    tour = load_lesson(number).tour()
+    with chromium.new_context(viewport={"width": 1366, "height": 768}) as context:
+        page = context.new_page()
+        page.set_content(tour._repr_html_() + '<div style="height:3000px"></div>')
+        opened = set()
+        for name in ["Next"] * (len(tour.steps) - 1) + ["Back"] * (len(tour.steps) - 1) + ["Next", "Next"]:
+            for summary in page.locator(".kdl-current summary").all():
+                if summary.text_content() not in opened:
+                    opened.add(summary.text_content())
+                    summary.click()
+            assert page.locator(".kdl-current details:not([open])").count() == 0
+            page.get_by_role("button", name=name).click()
+            expect(page.get_by_role("button", name=name)).to_be_in_viewport()
+        assert opened

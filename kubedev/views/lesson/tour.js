@@ -10,6 +10,12 @@ const next = steps.findIndex((step) => step.classList.contains("kdl-current")) +
 if (!steps[next]) return;
 // Hiding the step that has the focus would also take the arrow keys away.
 if (event.target.closest(".kdl-step")) this.querySelector(`[data-move="${move}"]`).focus({ preventScroll: true });
+// The graph and the table stay as the reader left them, even across a step that lacks them.
+for (const shown of steps[next - move].querySelectorAll(".kdl-views > details")) {
+  for (const view of this.querySelectorAll(".kdl-views > details")) {
+    if (view.querySelector("summary").textContent === shown.querySelector("summary").textContent) view.open = shown.open;
+  }
+}
 steps.forEach((step, index) => step.classList.toggle("kdl-current", index === next));
 this.querySelectorAll(".kdl-progress > *").forEach((item, index) => {
   item.classList.toggle("kdl-reached", index <= next);
@@ -18,3 +24,5 @@ this.querySelectorAll(".kdl-progress > *").forEach((item, index) => {
 for (const button of this.querySelectorAll("[data-move]")) {
   button.setAttribute("aria-disabled", !steps[next + Number(button.dataset.move)]);
 }
+// Open views differ in height from step to step, which could move the tour out of the window.
+if (this.querySelector(".kdl-views > [open]")) (event.type === "click" ? event.target : this).scrollIntoView({ block: "nearest" });
