@@ -23,7 +23,11 @@ def draw_limits(cpu: str, memory: str) -> Diagram:
     )
     memory_outcome = "keeps running" if run.killed is None else "is killed"
     rows = tuple(
-        (f"{(n + 1) * PERIOD_MS} ms", f"{ran / PERIOD_MS:g}", f"{used} MiB")
+        (
+            f"{(n + 1) * PERIOD_MS} ms",
+            f"{ran / PERIOD_MS:g}",
+            "OOMKilled" if n == run.killed else f"{used} MiB",
+        )
         for n, (ran, used) in enumerate(zip(run.ran, run.memory, strict=True))
     )
     return Diagram(

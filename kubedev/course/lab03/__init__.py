@@ -75,6 +75,8 @@ def list_and_watch_explorer(failure: str, returns_after: int, devices: int) -> D
         timeline = cluster.timeline()
     if timeline.moments[-1].kind == "removed":
         title = "Allocatable drops as soon as the stream ends, and capacity follows five minutes later"
+        if not any(device.health == HEALTHY for device in listed):
+            title = "Allocatable is already 0 when the stream ends, and capacity drops five minutes later"
     elif any(moment.kind == "removed" for moment in timeline.moments):
         title = "A plugin that misses the grace period can still register again"
     else:

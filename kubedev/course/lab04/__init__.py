@@ -270,14 +270,16 @@ def preference_explorer(**values: Any) -> Diagram:
 def large_node_explorer(gpus: int, numa: int, needed: int, in_use: int, unhealthy: int) -> Diagram:
     """Draw how the kubelet picks GPUs on a node of any size, with NUMA node 0 as the affinity."""
     devices = make_devices(gpus, numa)
-
-    def pick_percentage(percent: int) -> list[str]:
-        """Return the IDs of `percent` percent of the devices, spread evenly over the list."""
-        return [
-            device.id for n, device in enumerate(devices) if (n + 1) * percent // 100 > n * percent // 100
-        ]
-
-    return AllocationCase(needed, 0b1, devices, pick_percentage(in_use), pick_percentage(unhealthy)).draw()
+    # The sliders take GPUs from opposite ends of one list. The golden ratio spreads each end over the NUMA nodes.
+    ids = [devices[n].id for n in sorted(range(gpus), key=lambda n: n * 0.618 % 1)]
+    used, broken = ids[: gpus * in_use // 100], ids[gpus - gpus * unhealthy // 100 :]
+    diagram = AllocationCase(needed, 0b1, devices, used, broken).draw()
+    if both := set(used) & set(broken):
+        return replace(
+            diagram,
+            caption=f"{diagram.caption} The unhealthy GPUs include {len(both)} of those in use.",
+        )
+    return diagram
 
 
 _PINNED_TRAINER = f"""\

@@ -10,7 +10,7 @@ from kubedev.kubelet.topology.merge import Merge
 from kubedev.views.diagrams.numa._annotated import draw_annotated_machine
 from kubedev.views.diagrams.numa.hardware import BOARD_HEIGHT
 from kubedev.views.diagrams.numa.hints import hint_label
-from kubedev.views.diagrams.numa.lattice import mask_graph, mask_table, with_devices
+from kubedev.views.diagrams.numa.lattice import mark_best_hint, mask_graph, mask_table, with_devices
 from kubedev.views.diagrams.numa.machine import read_hardware, resource_label
 from kubedev.views.diagrams.numa.merge import winning_combination
 from kubedev.views.drawing import WIDTH, Box, Canvas, Diagram, text_width
@@ -34,7 +34,7 @@ def draw_rejection(policy: str) -> Diagram:
     before, placed = read_hardware(machine.kubelet), read_hardware(after.kubelet, "trainer")
     hints = machine.hints(**TRAINER)[::-1]  # CPUs first
     admitted = admission.refusal is None
-    canvas = Canvas()
+    canvas, graph = Canvas(), mask_graph(before, hints)
     with canvas.part("machine"):
         needs = None if admitted else {provider.resource: provider.request for provider in hints}
         draw_annotated_machine(canvas, placed, "trainer", needs=needs)
@@ -47,6 +47,8 @@ def draw_rejection(policy: str) -> Diagram:
             merge = machine.decide(policy, **TRAINER).merge
             assert merge is not None
             _draw_steps(canvas, hints, merge, policy, admitted)
+            if winning_combination(merge):
+                mark_best_hint(graph, merge.hint.numa_node_affinity)
     if admitted:
         title, verb = "`trainer` is admitted, but its CPUs and GPUs are on different NUMA nodes", "were"
     else:
@@ -58,7 +60,6 @@ def draw_rejection(policy: str) -> Diagram:
         f"The pod needs 4 CPUs and 2 GPUs. The free CPUs {verb} on NUMA node 0, and the free GPUs {verb} on "
         "NUMA node 1."
     )
-    graph = mask_graph(before, hints)
     tables = [mask_table(graph, hints), placed.table()]
     return Diagram(canvas, title, caption, tables=tables, graph=with_devices(graph, placed))
 

@@ -1,12 +1,14 @@
 """Lab 08: what the kubelet remembers after a restart, and why GPU pods fail after a reboot."""
 
+from dataclasses import replace
+
 from kubedev.course.lab08._morning_after import morning_after
 from kubedev.course.lab08.clusters import NODE, corrupt_checkpoint, start_cluster
 from kubedev.course.lab08.exercises import restore_allocations_exercise
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Choice, Lesson, Options, Question, Step, Toggle
 from kubedev.views.diagrams.node_devices import NodeDevices, draw_node_devices
-from kubedev.views.diagrams.restart import read_restart
+from kubedev.views.diagrams.restart import _snapshot, read_restart
 from kubedev.views.diagrams.restart_timeline import draw_restart
 from kubedev.views.drawing import Diagram
 
@@ -207,16 +209,16 @@ def finished_init_container() -> Question:
 def restart_explorer(reboot: bool, init_container: bool, plugin_returns: bool, checkpoint: str) -> Diagram:
     """Restart the kubelet or reboot the whole node, and draw what happens."""
     with start_cluster(web=True, inference=init_container) as cluster:
-        text = {"intact": None, "corrupted": corrupt_checkpoint(cluster.checkpoint()), "missing": ""}[
-            checkpoint
-        ]
+        # A restart is a single event, so a plugin that dies during it has to be killed first. Draw the earlier state.
+        before, saved = _snapshot(cluster.state, NODE, GPU), cluster.checkpoint()
+        text = {"intact": saved, "corrupted": corrupt_checkpoint(saved), "missing": ""}[checkpoint]
         if not (plugin_returns or reboot):
             cluster.kill_plugin(GPU)
         cluster.restart_kubelet(reboot=reboot, checkpoint=text)
         if plugin_returns and reboot:
             cluster.advance(20)
             cluster.start_plugin(GPU, devices=4)
-        return cluster.last_restart()
+        return draw_restart(replace(read_restart(cluster.history, NODE), before=before))
 
 
 @lesson.add_question("corrupted-checkpoint")

@@ -8,7 +8,7 @@ from collections.abc import Collection
 from dataclasses import replace
 from functools import cache
 
-from kubedev.api._words import format_count
+from kubedev.api._words import format_count, join_words
 from kubedev.api.selectors import Taint
 from kubedev.core.node_info import NodeInfo
 from kubedev.course.lab09._volume_zone import volume_in_another_zone
@@ -78,8 +78,8 @@ def one_node_explorer(cpus: int, gpus: int, memory: int) -> Diagram:
     decision = run_scheduling_cycle(make_requests(cpus, memory, gpus), nodes)
     (node,) = read_node_fits(decision, nodes)
     names = {"cpu": "CPU", "memory": "memory", GPU: "GPUs"}
-    insufficient = " and ".join(
-        names[resource_sum.resource] for resource_sum in node.comparisons if resource_sum.insufficient
+    insufficient = join_words(
+        [names[resource_sum.resource] for resource_sum in node.comparisons if resource_sum.insufficient]
     )
     title = (
         f"The pod doesn't fit, because the node is short of {insufficient}"

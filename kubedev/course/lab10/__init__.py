@@ -78,6 +78,8 @@ def strategies_explorer(strategy: str, pods: int, gpus: int) -> Diagram:
         return draw_placement(nodes, GPU, "trainer gets a whole node", caption, new_uids={TRAINER.name})
     free = [node.allocatable.get(GPU) - node.requested.get(GPU) for node in nodes]
     title = f"{sum(free)} GPUs are free, but no node has more than {max(free)}"
+    if sum(free) < TRAINER.gpus:
+        title = f"Only {sum(free)} GPUs are free in the whole cluster, so no placement would help"
     caption = f"`trainer` needs {TRAINER.gpus} GPUs on one node. Each small square is one GPU."
     return draw_placement(nodes, GPU, title, caption, pending_pod=TRAINER.pod())
 

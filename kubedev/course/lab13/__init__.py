@@ -18,6 +18,8 @@ from kubedev.course.lab13.nodes import (
 )
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab import Choice, Cluster, Lesson, Options, Question, Slider, Toggle
+from kubedev.views.diagrams.numa.alignment import describe_placement, is_aligned
+from kubedev.views.diagrams.numa.machine import read_hardware
 from kubedev.views.drawing import Diagram
 
 __all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
@@ -43,13 +45,23 @@ def noisy_node() -> Cluster:
     return start_node([trainer, *NEIGHBORS], name="noisy", static=False)
 
 
-def _place_trainer(cpus: int, option: str = "", topology_policy: str = "none") -> Diagram:
+def _place_trainer(
+    cpus: int, option: str = "", topology_policy: str = "none", *, describe_gpu: bool = False
+) -> Diagram:
     with start_node(option=option, topology_policy=topology_policy) as cluster:
         cluster.apply(pod_with_containers("trainer", main=limits_only(cpus, gpus=1)))
         pod, diagram = cluster.pod("trainer"), draw_node(cluster)
+        hardware = read_hardware(cluster.state.kubelets[NODE], pod.uid)
     if pod.phase == "Failed":
         return replace(diagram, title=f"The kubelet rejects `trainer` with {pod.reason}", caption=pod.message)
-    return diagram
+    if not describe_gpu:
+        return diagram
+    verdict = (
+        "its GPU is on the same NUMA node" if is_aligned(hardware) else "it reaches its GPU across NUMA nodes"
+    )
+    title = f"{diagram.title}, and {verdict}"
+    caption = f"It has {describe_placement(hardware)}. {diagram.caption}"
+    return replace(diagram, title=title, caption=caption, tables=[*diagram.tables, hardware.table()])
 
 
 @lesson.add_explorer(
@@ -79,7 +91,7 @@ def cores_explorer(cpus: int, whole_cores: bool) -> Diagram:
 )
 def options_explorer(cpus: int, option: str, topology_policy: str) -> Diagram:
     """Show how the static policy's options and the Topology Manager's policy change which CPUs are picked."""
-    return _place_trainer(cpus, option, topology_policy)
+    return _place_trainer(cpus, option, topology_policy, describe_gpu=True)
 
 
 _WITH_PROXY = """\

@@ -129,7 +129,10 @@ def _graph(narrowing: Narrowing) -> "nx.DiGraph[str]":
     graph.add_edges_from(pairwise([*chain, "passed", "claim"]))
     for route in narrowing.routes:
         device = f"{route.node}/{route.name}"
-        graph.add_node(device, label=route.name, mark=_mark(route))
+        graph.add_node(device, label=route.name, mark=_mark(route), note=route.node)
         end = [*chain, "claim" if route.allocated else "passed"][len(narrowing.rules_passed(route))]
         graph.add_edge(end, device)
+        if route.stopped_by:
+            graph.nodes[device].update(kind="cross", color="unhealthy")
+            graph.edges[end, device]["color"] = "unhealthy"
     return graph

@@ -132,17 +132,18 @@ def _route(
         return Route(node, name, in_use, NOT_IN_USE, "in use")
     if (node, name) in taken:
         return Route(node, name, in_use, None, "allocated", allocated=True)
+    candidates = [
+        gpu_of(node, other.id.device)
+        for _, other in search.devices
+        if other.id not in search.in_use and not find_selector_mismatch(device_request, other)
+    ]
+    if len(candidates) < device_request.count:
+        return Route(node, name, in_use, None, "too few here")
     if not fits:
-        candidates = [
-            other
-            for _, other in search.devices
-            if other.id not in search.in_use and not find_selector_mismatch(device_request, other)
-        ]
-        if len(candidates) < device_request.count:
-            return Route(node, name, in_use, None, "too few here")
         return Route(node, name, in_use, SAME_SWITCH, f"too few on switch {gpu.switch}")
     if any(step.device == device.id and step.look is StepOutcome.GIVEN_BACK for step in search.steps):
         return Route(node, name, in_use, SAME_SWITCH, "tried, then given back", given_back=True)
-    if search.find_constraint_mismatch(0, device_request, device):
-        return Route(node, name, in_use, SAME_SWITCH, f"on switch {gpu.switch}")
+    on_switch = sum(other.switch == gpu.switch for other in candidates if other)
+    if on_switch < device_request.count and search.find_constraint_mismatch(0, device_request, device):
+        return Route(node, name, in_use, SAME_SWITCH, f"too few on switch {gpu.switch}")
     return Route(node, name, in_use, None, "not needed" if node == taken[0][0] else "another node won")

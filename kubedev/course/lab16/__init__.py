@@ -1,5 +1,6 @@
 """Lab 16: sharing a GPU with time-slicing and with MIG."""
 
+from collections.abc import Mapping
 from typing import Any
 
 from kubedev.course._gpu_apps import configure_plugin, gpu_cluster
@@ -38,6 +39,13 @@ _LAYOUTS: dict[str, dict[int, str]] = {
 }
 
 
+class _ReplicasInUse(Stepper):
+    """A stepper that stops at the number of replicas that a GPU has."""
+
+    def _constrain(self, value: int, values: Mapping[str, Any]) -> tuple[Stepper, int]:
+        return Stepper(self.label, 0, values["replicas"]), min(value, values["replicas"])
+
+
 def cover() -> Diagram:
     """Return the lab's cover image, which shows a pod that gets two replicas of one GPU."""
     return sharing_explorer()
@@ -46,7 +54,7 @@ def cover() -> Diagram:
 @lesson.add_explorer(
     "sharing",
     replicas=Stepper("Replicas per GPU", 2, 8, value=4),
-    in_use=Stepper("In use on d0", 0, 8, value=2),
+    in_use=_ReplicasInUse("In use on d0", 0, 8, value=2),
     needed=Stepper("trainer requests", 1, 4, value=2),
     only_one=Toggle("failRequestsGreaterThanOne", advanced=True),
     renamed=Toggle("renameByDefault", advanced=True),

@@ -70,11 +70,20 @@ def draw_container(case: ContainerCase, seen: Collection[str] | None = None) -> 
     title = f"`trainer` {request}, {'and' if len(seen) == case.requested else 'but'} it sees {amount}"
     graph: nx.DiGraph[str] = nx.DiGraph()
     graph.add_nodes_from(GPUS, mark="free")
+    if case.neighbor:
+        graph.add_node(GPUS[-1], mark="other")
     graph.add_nodes_from(case.allocated, mark="taken")
     nx.add_path(graph, ["kubelet", "containerd", case.runtime, "Container"])
-    graph.add_edge("Image", case.runtime)
-    if case.requested:
-        graph.add_edge("Device plugin", "kubelet")
+    if case.image is None:
+        graph.add_node("Image", note="sets nothing")
+    for name, target, is_set, wins in (
+        ("Image", case.runtime, case.image is not None, result.source == "image"),
+        ("Device plugin", "kubelet", case.requested > 0, result.source in ("plugin", "CDI")),
+        ("Manifest", case.runtime, case.manifest is not None, result.source == "manifest"),
+    ):
+        if is_set:
+            graph.add_edge(name, target, color="accent" if wins else None)
+            graph.nodes[name].update({"color": "accent"} if wins else {"note": "overridden"})
     graph.add_edges_from(("Container", gpu) for gpu in sorted(seen))
     rows = tuple(
         (gpu, *("yes" if gpu in group else "no" for group in (case.allocated, seen))) for gpu in GPUS

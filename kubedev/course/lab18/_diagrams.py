@@ -62,7 +62,10 @@ def _spans(run: Run) -> list[_Span]:
     first, placing = run.moments[0], []
     if not run.queued:
         for count in range(1, len(first.holders)):
-            holders = tuple(replace(holder, working=False) for holder in first.holders[:count])
+            incomplete = {holder.job for holder in first.holders[count:]}
+            holders = tuple(
+                replace(h, working=False) if h.job in incomplete else h for h in first.holders[:count]
+            )
             placing.append(Moment(0, holders, frozenset()))
     start = _PLACING * len(placing)
     width = (0.9 - start) / max(len(run.moments) - 1, 1)
@@ -207,7 +210,7 @@ def _describe(run: Run, now: Moment) -> tuple[str, str]:
     held = sum(len(holder.gpus) for holder in now.holders)
     if all(now is not moment for moment in run.moments):
         return (
-            f"The scheduler has placed {count_of(len(now.holders), 'pod')} so far, one at a time",
+            f"The scheduler places one pod at a time, and it has placed {len(now.holders)} so far",
             f"{needs}. At this point, {total - held} of the {total} GPUs are still free.",
         )
     if job.pod_count * job.gpus_per_pod > total:
@@ -247,11 +250,13 @@ def _table(moment: Moment) -> Table:
         )
         for h in moment.holders
     )
-    return Table("The running pods", ("Pod", "Node", "GPUs", "What it does"), rows)
+    return Table(
+        "The running pods" if rows else "No pod is running", ("Pod", "Node", "GPUs", "What it does"), rows
+    )
 
 
 def _graph(moment: Moment) -> nx.DiGraph:
-    graph = nx.DiGraph()
+    graph = nx.DiGraph(if_empty="No pod is running.")
     for holder in moment.holders:
         nx.add_path(graph, [holder.job, f"{holder.job}-{holder.index}", holder.node])
     return graph
@@ -291,6 +296,10 @@ def draw_queue(run: Run, large: Job) -> Diagram:
         if longest
         else "No small job has to wait, but each one that starts keeps the large job waiting for longer."
     )
+    if all(job.arrives <= large.arrives for job in run.jobs):
+        caption = (
+            f"The small jobs started before `{large.name}` arrived, so the queue's order makes no difference."
+        )
     rows = tuple((job.name, str(job.arrives), str(waits[job.name])) for job in run.jobs)
     return Diagram(
         canvas,

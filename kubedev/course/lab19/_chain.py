@@ -28,10 +28,14 @@ _Y, _BOTTOM = 100, 188
 _MAX_COMMANDS = 5
 
 
-def _graph() -> "nx.DiGraph[str]":
+def _graph(symptom: str = "", broken: str = "") -> "nx.DiGraph[str]":
     graph: nx.DiGraph[str] = nx.DiGraph()
     graph.add_nodes_from((link, {"label": label, "kind": icon}) for link, (label, icon) in LINKS.items())
     nx.add_path(graph, LINKS)
+    if symptom:
+        graph.add_node(symptom, note="Symptom", color="accent")
+    if broken:
+        graph.add_node(broken, note="Broken link", color="unhealthy")
     return graph
 
 
@@ -181,7 +185,7 @@ def tour_steps() -> list[Step]:
         canvas = Canvas()
         draw_chain(canvas, reached, reached if index else "")
         canvas.code(256, _BOTTOM - 8, 540, output, highlight=[3])
-        steps.append(Step(label, Diagram(canvas, title, caption, graph=_graph())))
+        steps.append(Step(label, Diagram(canvas, title, caption, graph=_graph(reached if index else ""))))
     return steps
 
 
@@ -205,4 +209,6 @@ def draw_example(title: str) -> Diagram:
     """Draw a chain whose symptom and broken link are in different places."""
     canvas = Canvas()
     draw_chain(canvas, "scheduler", "scheduler", ["plugin"])
-    return Diagram(canvas, title, "Solid arrows show how far the pod got.", graph=_graph())
+    return Diagram(
+        canvas, title, "Solid arrows show how far the pod got.", graph=_graph("scheduler", "plugin")
+    )

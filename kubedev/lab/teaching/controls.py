@@ -47,6 +47,10 @@ class Control(ABC):
     def input_html(self, name: str, value: Any) -> str:
         """Return the HTML of the control, without its label."""
 
+    def _constrain(self, value: Any, values: Mapping[str, Any]) -> "tuple[Control, Any]":
+        """Return the control and the value to show, given the `values` of all the explorer's controls."""
+        return self, value
+
 
 def _button(name: str, user_input: str, text: str, attributes: str) -> str:
     target = f'data-control="{escape(name)}" data-pick="{escape(user_input)}"'

@@ -51,10 +51,13 @@ class Explorer:
         for name in values.keys() - controls.keys():
             raise ValueError(f"unknown control {name!r} (choose from {', '.join(controls)})")
         new_values = self._values | {name: controls[name].validate(value) for name, value in values.items()}
+        shown = {}
+        for name, control in controls.items():
+            shown[name], new_values[name] = control._constrain(new_values[name], new_values)
         diagram = self._spec.draw(**new_values)
         if not isinstance(diagram, Diagram):
             raise TypeError(f"an explorer with controls must return a Diagram, got {type(diagram).__name__}")
-        self._values, self.diagram = new_values, diagram
+        self._controls, self._values, self.diagram = shown, new_values, diagram
         if self._widget is not None:
             self._widget.html = self._html(live=True)
 
@@ -75,7 +78,7 @@ class Explorer:
         return "".join(
             f'<div class="kdl-control" data-part="control" role="group" aria-label="{escape(control.label)}">'
             f"<b>{escape(control.label)}</b>{control.input_html(name, self._values[name])}</div>"
-            for name, control in self._spec.controls.items()
+            for name, control in self._controls.items()
             if control.advanced == advanced
         )
 

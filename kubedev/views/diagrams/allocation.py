@@ -84,7 +84,7 @@ def draw_allocation(
         _draw_steps(canvas, story, flow, stacks["Allocated"])
     if flow.note:
         canvas.text(0, canvas.height + 14, flow.note, size=13, color="muted")
-    sets = ", ".join(f"{set_name} ({len(ids)})" for set_name, ids in story.sets.items())
+    sets = ", ".join(story.graph.nodes[set_name]["label"] for set_name in story.sets)
     outcome = f"Error: {decision.error}" if decision.error else f"Allocated: {natural_list(story.allocated)}."
     alt = f"The {story.noun}s flow through these sets: {sets}. {outcome}"
     return Diagram(
@@ -158,7 +158,7 @@ def _draw_set(canvas: Canvas, story: AllocationStory, flow: DeviceFlow, stack: S
 
     starred = story.decision.sets.preferred if stack.name not in ("All", "Healthy") else frozenset()
     box = flow.draw_stack(canvas, stack, mark_of, color=_OUTLINE_COLORS.get(stack.name), starred=starred)
-    label = f"{stack.name} ({len(stack.devices)})"
+    label = story.graph.nodes[stack.name]["label"]
     if stack.name in _SIDE_NOTES:
         x, top = box.right + 11, box.cy - 9
         canvas.text(x, top, label, bold=True, color="unhealthy" if stack.name == "Unhealthy" else "ink")

@@ -134,11 +134,13 @@ class AllocationStory:
         import networkx as nx
 
         graph: nx.DiGraph[str] = nx.DiGraph()
-        numbers = number_devices(self.listed)
+        numbers, sets = number_devices(self.listed), self.decision.sets
+        left_out = {"Healthy": sets.reusable & sets.healthy, "Unhealthy": sets.reusable - sets.healthy}
 
         def add_set(name: str, layer: int, color: str | None) -> None:
             devices = self.sets[name]
-            graph.add_node(name, layer=layer, label=f"{name} ({len(devices)})", devices=devices, color=color)
+            label = f"Other {name.lower()}" if left_out.get(name) else name
+            graph.add_node(name, layer=layer, label=f"{label} ({len(devices)})", devices=devices, color=color)
             parts = [part for part, (parent, _) in _SETS.items() if parent == name and part in self.sets]
             for part in parts:
                 add_set(part, layer + 1, _SETS[part][1])
@@ -210,6 +212,9 @@ class AllocationStory:
         everything = count_of(len(self.sets["All"]), self.noun)
         if self.noun == "replica":
             everything += f" of {count_of(len(set(map(without_replica, self.sets['All']))), 'GPU')}"
+        if self.allocated == self.sets["All"]:
+            phrases = {1: f"the only {self.noun}", 2: f"both {self.noun}s"}
+            return f"The kubelet takes {phrases.get(len(self.allocated), f'all {everything}')}"
         return f"The kubelet narrows {everything} down to {len(self.allocated)}"
 
     def caption(self) -> str:
@@ -247,10 +252,14 @@ class AllocationStory:
         if step.rule == "reusable":
             return f"Reuse {count}"
         if step.rule == "preferred":
-            return f"Plugin picks {count}"
+            return f"Take {count} preferred" if self._passed_over(step) else f"Plugin picks {count}"
         if step.taken == step.offered and len(step.taken) > 1:
             return "Take both" if len(step.taken) == 2 else f"Take all {count}"
         return f"Take {count}" if first else f"Take {count} more"
+
+    def _passed_over(self, step: Step) -> frozenset[str]:
+        """Return the preferred devices that a step could just as well have taken."""
+        return (self.decision.sets.preferred & step.offered) - self.allocated
 
     def _graph_node(self, device: str) -> str:
         """Return a device's name in the graph. It gets a prefix if a set has the same name."""
@@ -270,6 +279,9 @@ class AllocationStory:
         count, offered = _number_word(len(step.taken)), len(step.offered)
         if step.rule == "reusable":
             return f"The kubelet reuses {taken} from the pod's init containers."
+        if step.rule == "preferred" and (others := self._passed_over(step)):
+            tied = _number_word(len(step.taken | others))
+            return f"{subject} takes {count} of the {tied} preferred {noun}s that qualify, and any {count} would do."
         if step.rule == "preferred":
             return f"{subject} takes {taken}, which the plugin prefers."
         if step.rule == "aligned" and step.taken == step.offered:
@@ -280,9 +292,10 @@ class AllocationStory:
                 return f"{subject} takes {taken}, because nothing else is available."
             source = f"from the available {noun}s, without regard to NUMA nodes"
         else:
+            nodes = {node for device in step.taken for node in self.numa_nodes(device)}
             source = {
-                "aligned": f"from {self._affinity_text}",
-                "unaligned": f"from {_numa_nodes_text(n for device in step.taken for n in self.numa_nodes(device))}",
+                "aligned": f"from {_numa_nodes_text(nodes.intersection(nodes_of(self.affinity or 0)))}",
+                "unaligned": f"from {_numa_nodes_text(nodes)}",
                 "no affinity": f"from the {noun}s whose NUMA node is unknown",
             }[step.rule]
         more = "" if step is self.steps[0] else " more"

@@ -284,7 +284,7 @@ def _heading(turns: Sequence[Turn], noun: str, *, failed: bool) -> tuple[str, st
     if not last.reusable:
         return f"The pod holds {count_of(len(pod_devices), noun)}, and none stays idle", caption
     idle = f"{len(last.reusable)} {'stays' if len(last.reusable) == 1 else 'stay'} idle"
-    caption += f" No running container uses {list_devices(last.reusable, noun)}."
+    caption += f" The running pod leaves {list_devices(last.reusable, noun)} unused."
     return f"The pod holds {count_of(len(pod_devices), noun)}, and {idle}", caption
 
 

@@ -172,8 +172,9 @@ def _title_and_caption(lifetime: Lifetime) -> tuple[str, str]:
             f"The pod reserves {request}, which is what it needs while the app runs",
             f"That is {terms_text}.",
         )
+    needed = f"only {_number(running.total)}" if running.total else "none"
     return (
-        f"The pod reserves {request}, although it needs only {_number(running.total)} while the app runs",
+        f"The pod reserves {request}, although it needs {needed} while the app runs",
         f"The peak comes during startup: {terms_text}.",
     )
 

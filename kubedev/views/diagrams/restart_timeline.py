@@ -65,12 +65,15 @@ def draw_restart(
         default_caption += (
             f" The diagram shows {len(shown)} of {len(pods)} pods, and the table lists them all."
         )
+    graph = restart.graph()
+    if columns < 4:  # Admission hasn't run again yet.
+        graph.remove_nodes_from(("admitted", "rejected"))
     return Diagram(
         canvas,
         title or default_title,
         caption or default_caption,
-        tables=() if hide_answers else _tables(restart),
-        graph=restart.graph(),
+        tables=() if hide_answers else _tables(restart, columns),
+        graph=graph,
     )
 
 
@@ -114,7 +117,7 @@ def _title_and_caption(restart: Restart) -> tuple[str, str]:
     )
 
 
-def _tables(restart: Restart) -> list[Table]:
+def _tables(restart: Restart, columns: int) -> list[Table]:
     moments = (("Before", restart.before), ("Checkpoint read", restart.restored), ("After", restart.after))
     devices = tuple(
         (
@@ -123,14 +126,19 @@ def _tables(restart: Restart) -> list[Table]:
             ", ".join(snapshot.allocated) or "none",
             str(snapshot.allocatable),
         )
-        for name, snapshot in moments
+        for (name, snapshot), column in zip(moments, (1, 3, 5), strict=True)
+        if column <= columns
+    )
+    headings = (
+        ("Pod", "Devices before") if columns < 4 else ("Pod", "Devices before", "Admission", "Phase after")
     )
     pods = tuple(
-        (pod.name, ", ".join(pod.devices), pod.error or "Admitted", pod.phase) for pod in restart.pods
+        (pod.name, ", ".join(pod.devices), pod.error or "Admitted", pod.phase)[: len(headings)]
+        for pod in restart.pods
     )
     return [
         Table(restart.resource, ("Moment", "Healthy", "Allocated", "Allocatable"), devices),
-        Table("Pods", ("Pod", "Devices before", "Admission", "Phase after"), pods),
+        Table("Pods", headings, pods),
     ]
 
 

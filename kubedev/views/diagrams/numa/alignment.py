@@ -59,9 +59,10 @@ def describe_placement(hardware: Hardware) -> str:
             {node for component in components for node in component.nodes},
         )
         where = f"on {nodes_text(nodes)}" if nodes else "on an unknown NUMA node"
-        if nodes and not all(component.nodes for component in components):
-            where += " or an unknown NUMA node"
-        phrases.append(f"{f'one {label}' if len(components) == 1 else f'{label}s'} {where}")
+        unknown = sum(not component.nodes for component in components) if nodes else 0
+        if unknown:
+            where += f" (plus {unknown} whose NUMA node is unknown)"
+        phrases.append(f"{f'one {label}' if len(components) - unknown == 1 else f'{label}s'} {where}")
     return " and ".join(phrases) or "no exclusive CPUs and no devices"
 
 

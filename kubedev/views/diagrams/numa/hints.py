@@ -155,11 +155,22 @@ def draw_hints(hardware: Hardware, hints: ResourceHints, *, control: str | None 
     )
 
 
+def describe_shortage(hardware: Hardware, hints: ResourceHints) -> str:
+    """Return a sentence with both numbers if the whole machine has too few free CPUs or devices, or else ""."""
+    components = [one for one in hardware.components if one.resource == hints.resource]
+    free = sum(one.usable or one.mark == "taken" for one in components)
+    if not components or free >= hints.request:
+        return ""
+    return f"The pod needs {count_text(hints.request, hints.resource)}, but the machine has {free or 'none'} free."
+
+
 def _explain(hardware: Hardware, hints: ResourceHints) -> tuple[str, str]:
     """Return the diagram's title and a short explanation of it."""
     request, label = count_text(hints.request, hints.resource), resource_label(hints.resource)
     if hints.hints is None:
         reason = f"No {label} reports a NUMA node, so the Device Manager returns no preference."
+        if shortage := describe_shortage(hardware, hints):
+            return f"There is no NUMA preference, but too few {label}s are free", f"{reason} {shortage}"
         return f"Any mask will do for {request}", reason
     listed = hints_as_tuple(hints.hints)
     if not listed:

@@ -106,6 +106,13 @@ def mask_graph(hardware: Hardware, hints: Sequence[ResourceHints]) -> "nx.DiGrap
     return graph
 
 
+def mark_best_hint(graph: "nx.DiGraph[str]", mask: int | None) -> None:
+    """Mark the mask that won the merge, if there is one, for the graph view and for `mask_table`."""
+    for data in graph.nodes.values():
+        if data["mask"] == mask:
+            data.update(note="best hint", color=data.get("color", "accent"))
+
+
 def with_devices(graph: "nx.DiGraph[str]", hardware: Hardware) -> "nx.DiGraph[str]":
     """Return a copy of a graph of masks with the devices added. Each device has an edge to each of its NUMA nodes."""
     graph = graph.copy()
@@ -124,11 +131,15 @@ def mask_table(graph: "nx.DiGraph[str]", hints: Sequence[ResourceHints]) -> Tabl
     header = [
         f"{resource_label(provider.resource)} {column}" for provider in hints for column in ("free", "hint")
     ]
+    if has_best := any(note for _, note in graph.nodes(data="note")):
+        header.append("Merged")
     rows = []
     for name, data in graph.nodes(data=True):
         row = [name]
         for resource, verdict in data["hints"].items():
             row += [str(data["free"][resource]), _VERDICT_LABELS[verdict]]
+        if has_best:
+            row.append(data.get("note", ""))
         rows.append(tuple(row))
     return Table("Masks", ("Mask", *header), tuple(rows))
 
@@ -152,6 +163,7 @@ def draw_lattice(
     """
     graph = mask_graph(hardware, hints)
     best_mask = best.numa_node_affinity if best else None
+    mark_best_hint(graph, best_mask)
     if len(hardware.nodes) > MAX_LATTICE_NODES:
         _draw_summary(canvas, width, height, graph, hints, best_mask)
     else:

@@ -17,6 +17,7 @@ from kubedev.views.diagrams.numa.hints import (
     LATTICE_HEIGHT,
     LATTICE_WIDTH,
     PANEL,
+    describe_shortage,
     draw_hint,
     draw_hint_list,
     hint_label,
@@ -81,7 +82,7 @@ def draw_merge(
             canvas, LATTICE_WIDTH, LATTICE_HEIGHT, before, hints, best=best, control=control, placed=after
         )
 
-    outcome, reason = _explain(decision, admission, hints, after)
+    outcome, reason = _explain(decision, admission, hints, before, after)
     panel_height = _draw_panel(Canvas(), 0, hints, decision, combination, admission, reason)
     with canvas.part("merge"):
         _draw_panel(canvas, max(panel_height, PANEL.height), hints, decision, combination, admission, reason)
@@ -97,8 +98,8 @@ def draw_merge(
         title,
         caption,
         alt=f"{title}. {reason}".replace("`", ""),
-        tables=[mask_table(graph, hints), before.table()],
-        graph=with_devices(graph, before),
+        tables=[mask_table(graph, hints), after.table()],
+        graph=with_devices(graph, after),
     )
 
 
@@ -196,20 +197,26 @@ def _explain(
     decision: PolicyDecision | None,
     admission: TopologyAdmission,
     hints: Sequence[ResourceHints],
+    before: Hardware,
     after: Hardware,
 ) -> tuple[str, str]:
     """Return the outcome, which completes a title such as "A pod with 2 GPUs is", and a sentence that explains it."""
     if decision and not decision.admit:
-        empty = [resource_label(provider.resource) for provider in hints if provider.hints == ()]
-        if empty:
-            reason = f"No set of NUMA nodes can satisfy the {empty[0]} request."
+        if empty := next((provider for provider in hints if provider.hints == ()), None):
+            reason = f"No set of NUMA nodes can satisfy the {resource_label(empty.resource)} request."
+            if shortage := describe_shortage(before, empty):
+                reason = shortage
+            elif any(device.resource == empty.resource for device in before.devices(None)):
+                reason += " Devices with no NUMA node aren't counted."
         elif decision.policy == RESTRICTED:
             reason = "No mask is preferred by every resource, and `restricted` requires that."
         else:
             reason = "This policy needs a single NUMA node that every resource prefers, and there isn't one."
         return "rejected with `TopologyAffinityError`", reason
     if admission.refusal:
-        reason = "The policy allows the pod, but the node is too full. The scheduler would normally avoid this node."
+        reason = "The policy allows the pod, but the allocation fails."
+        if shortages := [text for provider in hints if (text := describe_shortage(before, provider))]:
+            reason = f"{shortages[0]} The scheduler would normally avoid this node."
         return f"rejected with `{admission.refusal.reason}`", reason
     placement = f"It gets {describe_placement(after)}."
     if decision is None:
