@@ -73,10 +73,14 @@ def load(ipython: Any) -> None:
         elif contexts.current != DEFAULT_CONTEXT and re.search(r"(?m)^cluster *=(?!=)", info.raw_cell or ""):
             print(contexts.configure(["use-context", DEFAULT_CONTEXT]), end="")
 
+    def note_cell(info: Any) -> None:
+        contexts.cell = getattr(info, "cell_id", None), info.raw_cell or ""
+
     ipython.register_magic_function(no_var_expand(kubectl), "line_cell")
     register_guard_magic(ipython)
     shorten_tracebacks()
     ipython.events.register("pre_run_cell", reset_context)
+    ipython.events.register("pre_run_cell", note_cell)
     if _explain_mistake not in ipython.events.callbacks["post_run_cell"]:
         ipython.events.register("post_run_cell", _explain_mistake)
 
@@ -94,6 +98,8 @@ def _run(ipython: Any, contexts: Contexts, line: str, manifest: str) -> str:
     cluster = contexts.find(name)
     if contexts.is_ambiguous:
         print(f"[context: {name}]", flush=True)
+    if context is None and (hint := contexts.record_run()):
+        print(f"Hint: {hint}", file=sys.stderr, flush=True)
     _warn_if_rewound(cluster, name)
     output = cluster.kubectl(" | ".join(map(shlex.join, [words, *pipes])), manifest)
     if verb != "edit" or pipes or {"-h", "--help"} & set(arguments):

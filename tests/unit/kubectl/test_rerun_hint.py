@@ -1,0 +1,51 @@
+"""A cell that is rerun on another cluster than last time says so."""
+
+import re
+
+import pytest
+
+GET = "%kubectl get nodes"
+
+
+@pytest.fixture
+def run(shell, cell, cluster, capsys):
+    def run(context, source=GET, cell_id="look"):
+        cell(f"%kubectl config use-context {context}")
+        assert shell.run_cell(source, cell_id=cell_id).success
+        return capsys.readouterr()
+
+    cell("broken = Cluster(nodes=7, transport='memory')")
+    yield run
+    cell("broken.close()")
+
+
+@pytest.mark.parametrize("source", [GET, f"{GET}\n{GET}", f"# Try --context later.\n{GET}"])
+def test_the_hint_names_both_clusters_and_leads_back(run, cell, source):
+    run("cluster", source)
+    out, err = run("broken", source)
+    assert "gpu-node-7" in out
+    assert err.count("Hint:") == 1
+    assert "broken" in err
+    cell(re.search(r"%kubectl config use-context \w+", err)[0])
+    assert cell("%kubectl config current-context")[0] == "cluster\n"
+
+
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [
+        (("broken",), ("broken",)),
+        (("broken",), ("cluster",)),
+        (("cluster",), ("broken", f"{GET} -o wide")),
+        (("cluster",), ("broken", GET, "another")),
+        (("cluster", GET, None), ("broken", GET, None)),
+    ],
+)
+def test_other_runs_get_no_hint(run, first, second):
+    assert run(*first).err == run(*second).err == ""
+
+
+@pytest.mark.parametrize(
+    "source", [f"{GET} --context=cluster", f"{GET}\n%kubectl config use-context broken\n{GET}"]
+)
+def test_a_cell_that_names_a_context_gets_no_hint(run, source):
+    assert run("cluster", source).err == run("broken", source).err == ""
