@@ -7,7 +7,7 @@ import json
 import re
 from contextlib import suppress
 from dataclasses import dataclass
-from difflib import get_close_matches
+from difflib import SequenceMatcher
 from typing import Self
 
 from nbformat import NotebookNode
@@ -33,11 +33,13 @@ class Additions:
         lab_blocks: The blocks of text in the lab that the notebook is a copy of. It's empty if it isn't a copy.
         version: The Kubernetes version that this lab simulates. It's empty if the notebook isn't a copy of a lab, or if
             its code names another version.
+        missing_blocks: The lab's blocks that the notebook lacks. Only these can have been reworded.
     """
 
     cells: frozenset[int]
     lab_blocks: tuple[str, ...]
     version: str
+    missing_blocks: frozenset[str]
 
     @classmethod
     def of(cls, notebook: NotebookNode) -> Self:
@@ -49,15 +51,19 @@ class Additions:
         known = {source for cells in labs for source in cells.values()} if lab else set()
         own = (i for i, c in enumerate(notebook.cells) if c.get("id") not in lab and c.source not in known)
         blocks = tuple(block for source in lab.values() for block in split_blocks(source))
+        missing = frozenset(blocks).difference(*(split_blocks(cell.source) for cell in notebook.cells))
         number = _LAB_IMPORT.search("\n".join(lab.values()))
         version = _VERSIONS.get(number[1], DEFAULT_VERSION.name) if number else ""
-        return cls(frozenset(own), blocks, version if _named_versions(notebook) <= {version} else "")
+        return cls(frozenset(own), blocks, version if _named_versions(notebook) <= {version} else "", missing)
 
     def is_new(self, block: str) -> bool:
         """Return whether a block of text was added to one of the course's cells, and not just reworded."""
         if block.startswith("**In newer versions.**") and "### In newer versions" in self.lab_blocks:
             return False  # In a lab that was saved with 0.5.6 or earlier, this section is a paragraph.
-        return block not in self.lab_blocks and not get_close_matches(block, self.lab_blocks, 1, 0.5)
+        matchers = (
+            SequenceMatcher(None, old.split(), block.split(), autojunk=False) for old in self.missing_blocks
+        )
+        return block not in self.lab_blocks and all(matcher.ratio() < 0.5 for matcher in matchers)
 
 
 def _named_versions(notebook: NotebookNode) -> set[str]:
