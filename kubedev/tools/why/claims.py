@@ -72,6 +72,15 @@ def claims_in_view(view: SchedulerView, pod: Pod) -> Claims:
     return plugin.claims if plugin else Claims()
 
 
+def unallocated_claims(view: SchedulerView, pod: Pod) -> Iterator[str]:
+    """Yield the `namespace/name` of each of the pod's claims that is in the dump but isn't allocated."""
+    for entry in pod.resource_claims:
+        name = entry.resource_claim_name or pod.resource_claim_statuses.get(entry.name)
+        claim = view.state.listers.claims.claims.get(f"{pod.namespace}/{name}")
+        if claim and claim.allocation is None:
+            yield claim.key
+
+
 def failed_requests(
     view: SchedulerView, pod: Pod, node_statuses: Sequence[tuple[Node, Status]]
 ) -> tuple[FailedRequest, ...]:

@@ -28,6 +28,7 @@ from kubedev.tools.why._other_gpus import (
 )
 from kubedev.tools.why._plugins.diagnosis import PluginReport, diagnose_plugin
 from kubedev.tools.why._plugins.hardware import find_dra_nodes, find_evidence, find_related_evidence, offers
+from kubedev.tools.why.claims import unallocated_claims
 from kubedev.tools.why.rejection_groups import Cause, Group
 from kubedev.tools.why.remedies.change import fits_without
 from kubedev.tools.why.remedies.other_resources import (
@@ -364,6 +365,13 @@ def explain_stuck_pod(dump: Dump, view: SchedulerView, pod: Pod) -> Iterator[Fin
     lines = ["The scheduler's work is done. Starting the containers is up to the node's kubelet.", *waiting]
     if not waiting:
         lines.append("The pod is still Pending, and the kubelet hasn't reported any waiting containers.")
+    if pod.phase == "Pending" and (claims := list(unallocated_claims(view, pod))):
+        lines = [
+            *(f"The pod can't start, because its ResourceClaim {key} isn't allocated." for key in claims),
+            "Setting nodeName bypasses the scheduler, which allocates claims. If the pod's manifest sets it, "
+            "create the pod again with a nodeSelector instead.",
+            *(line for line in waiting if line.strip() != WAITING_HINTS["ContainerCreating"]),
+        ]
     info = view.node(pod.node_name)
     if info is None:
         lines.append(f"Node {pod.node_name} isn't in the dump. Check that it still exists.")

@@ -20,7 +20,7 @@ from kubedev.tools.why._node_facts import find_signs_of_trouble, is_abnormal
 from kubedev.tools.why.claims import FailedRequest, describe_claim_failure, failed_requests
 from kubedev.tools.why.overflow import describe_overflows, overflows
 from kubedev.tools.why.rejection_details import describe_rejection, describe_volume_claims
-from kubedev.tools.why.wording import format_count
+from kubedev.tools.why.wording import abbreviate, format_count
 
 __all__ = [
     "Cause",
@@ -75,6 +75,7 @@ class Group:
         holders: The pods that request those resources on the closest node, largest request first.
         taint: The taint that the pod doesn't tolerate, if that is the problem.
         details: Sentences about the closest node, or about the first few nodes if the conflict is with other pods.
+            They also name nodes with failed or lost devices.
         device_requests: The ResourceClaim request that fails on the closest node, once for each alternative.
     """
 
@@ -153,6 +154,7 @@ def build_group(
             troubled = [member for member in members if find_signs_of_trouble(member[0].node)]
         described = troubled or described
     details = describe_first_nodes(view, pod, described)
+    closest_first = [info, *(other for other, _ in members if other is not info)]
     return Group(
         plugin,
         reasons,
@@ -164,7 +166,8 @@ def build_group(
         taint,
         (
             *details,
-            *describe_unallocatable_devices(info.node, causes),
+            *describe_unallocatable_devices(closest_first, causes),
+            *describe_lost_devices(closest_first, causes),
             *describe_claim_failure(view, pod, status, failed),
             *describe_overflows((), [info] if shortages else ()),
         ),
@@ -184,15 +187,30 @@ def describe_first_nodes(
         yield f"Details for {format_count(len(members) - MAX_DETAILED_NODES, 'more node')} are not shown."
 
 
-def describe_unallocatable_devices(node: Node, causes: Iterable[Cause]) -> Iterator[str]:
-    """Report the unallocatable devices of each resource that the pod is short of, unless its cause already does."""
+def describe_unallocatable_devices(infos: Sequence[NodeInfo], causes: Iterable[Cause]) -> Iterator[str]:
+    """For each resource that is short, name the first node with unallocatable devices, unless the cause says so."""
     for cause in causes:
         name = cause.resource
-        if cause.kind != "unhealthy" and count_unhealthy(name, node):
+        node = next((info.node for info in infos if count_unhealthy(name, info.node)), None)
+        if cause.kind != "unhealthy" and node:
             yield (
                 f"On node {node.name}, the capacity of {name} is {node.capacity[name]} but allocatable is "
                 f"{node.allocatable[name]}, so at least one device is unhealthy or has been withdrawn."
             )
+
+
+def describe_lost_devices(infos: Sequence[NodeInfo], causes: Iterable[Cause]) -> Iterator[str]:
+    """For each device resource that is short, name the nodes whose pods hold more than the node's capacity."""
+    for name in (one.resource for one in causes if "/" in one.resource and one.kind != "overflow"):
+        listing = (info for info in infos if name in info.node.capacity)
+        over = [info for info in listing if info.requested.get(name) > info.node.capacity[name].value()]
+        for info in over[:MAX_DETAILED_NODES]:
+            yield (
+                f"The pods on node {info.name} hold {info.requested.get(name)} {name}, but its capacity is "
+                f"{info.node.capacity[name].value()}. The node may have lost devices, so check their plugin."
+            )
+        if others := [info.name for info in over[MAX_DETAILED_NODES:]]:
+            yield f"The pods on {abbreviate(others, 8)} also hold more {name} than their node's capacity."
 
 
 def shortages_in(status: Status) -> tuple[InsufficientResource, ...]:

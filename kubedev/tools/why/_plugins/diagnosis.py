@@ -145,13 +145,16 @@ def _describe_candidates(plugins: Sequence[Plugin], resource: str) -> str:
 
 
 def _describe_absence(dump: Dump, resource: str) -> Iterator[str]:
-    yield f"A node usually gets {resource} from a device plugin, but no pod or DaemonSet in the input looks like one."
+    yield (
+        f"A node usually gets {resource} from a device plugin. kubedev doesn't recognize a plugin for that resource "
+        "in the input, but it may have missed one."
+    )
     if working := [node.name for node in dump.nodes if offers(node, resource)]:
-        yield f"However, it is available on {abbreviate(working, 2)}. Find out why before you install a plugin."
+        yield f"The resource is available on {abbreviate(working, 2)}. Find out why before you install a plugin."
     elif not any(kind == "DaemonSet" for kind, _, _ in dump.documents):
         yield "The input has no DaemonSets at all, so the plugin may be missing only from the input."
     else:
-        yield "It may not be installed, or the input may lack its namespace or be anonymized."
+        yield "The plugin may not be installed, or the input may lack its namespace or be anonymized."
     yield "To look for it, run: kubectl get daemonsets,pods -A -o wide"
     yield SECOND_PLUGIN
 

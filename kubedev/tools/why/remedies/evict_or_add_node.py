@@ -51,13 +51,17 @@ NEW_NODE_NAME = "one-more-node"
 def propose_removing_pods(
     view: SchedulerView, pod: Pod, groups: tuple[Group, ...], failing: Sequence[Pod] = ()
 ) -> Iterator[ProposedChange]:
-    """Name the pods that take up the room. Terminating and `failing` pods go first, and the rest as in preemption.
+    """Name the pods that take up the room. Terminating pods go first, then `failing` ones, then as in preemption.
 
     DaemonSet pods, static pods and the cluster's own components are never picked.
     """
     leaving = [one.pod for info in view.nodes for one in info.pods if one.pod.deletion_timestamp is not None]
     preferred = [one for one in (*failing, *leaving) if not must_keep_running(one)]
     victims = choose_failing_first(view, pod, groups, preferred) if preferred else ()
+    leaving = [one for one in leaving if not must_keep_running(one)]
+    if leaving and any(one not in leaving for one in victims) and fits_without(view, pod, leaving):
+        on_one_node = choose_failing_first(view, pod, groups, leaving)
+        victims = on_one_node if fits_without(view, pod, on_one_node) else victims
     if victims := victims or choose_victims(view, pod, groups):
         staying = [one for one in victims if one.deletion_timestamp is None]
         first = (staying or victims)[0]

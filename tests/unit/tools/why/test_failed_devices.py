@@ -77,3 +77,44 @@ def test_a_running_plugin_without_devices_may_have_lost_its_connection(why, capa
     report = why(node("n1", {GPU: capacity}, {GPU: 0}), plugin("nvidia-device-plugin"), asker(GPU))
     lines = finding(report) + finding(report, "device plugin")
     assert mentions(lines, "n1", "may", "connection", "kubelet")
+
+
+def full_nodes(*counts):
+    """Yield a node and its pod for each (capacity, allocatable, held)."""
+    for number, (capacity, allocatable, held) in enumerate(counts):
+        yield node(f"n{number}", {GPU: capacity}, {GPU: allocatable})
+        yield other_pod(f"job-{number}", RUNNING, on=f"n{number}", gpus=held)
+
+
+@pytest.mark.parametrize("damaged", [(4, 3, 4), (3, 3, 4)], ids=["failed", "lost"])
+@pytest.mark.parametrize("position", range(3))
+def test_a_damaged_node_is_named_although_another_is_closer(why, damaged, position):
+    counts = [damaged if n == position else (4, 4, 4) for n in range(3)]
+    (group,) = why(*full_nodes(*counts), asker(GPU))["pods"][0]["groups"]
+    (detail,) = group["details"]
+    assert group["closest"] != f"n{position}"
+    assert mentions(detail, f"n{position}", GPU, "4", "3")
+
+
+def test_many_nodes_with_lost_devices_are_summarized(why):
+    (group,) = why(*full_nodes(*[(2, 2, 4)] * 9), asker(GPU))["pods"][0]["groups"]
+    assert len(group["details"]) < 9
+    assert mentions(" ".join(group["details"]), *group["nodes"])
+
+
+def test_nominated_pods_and_unlisted_resources_are_not_lost_devices(why):
+    nominated = other_pod("next", {"phase": "Pending", "nominatedNodeName": "n0"}, on="", gpus=2)
+    unlisted = node("plain"), other_pod("virtual", RUNNING, on="plain", gpus=2)
+    groups = why(*full_nodes((4, 4, 4)), nominated, *unlisted, asker(GPU))["pods"][0]["groups"]
+    assert [group["details"] for group in groups] == [[], []]
+
+
+@pytest.mark.parametrize(("crashes_on", "leaves_from"), list(product(("n0", "n1"), repeat=2)))
+@pytest.mark.parametrize(("wanted", "named"), [(1, "ops/leaving"), (2, "ops/broken")])
+def test_a_terminating_pod_is_named_if_it_alone_makes_room(why, crashes_on, leaves_from, wanted, named):
+    leaving = other_pod("leaving", RUNNING, on=leaves_from, gpus=1)
+    leaving["metadata"]["deletionTimestamp"] = "2026-01-01T01:00:00Z"
+    broken = other_pod("broken", crashing(), on=crashes_on, gpus=2)
+    counts = [(4, 4, 4 - [crashes_on, crashes_on, leaves_from].count(name)) for name in ("n0", "n1")]
+    report = why(*full_nodes(*counts), leaving, broken, trainer({GPU: wanted}))
+    assert fix(report["pods"][0], "pods gone", named)["moves"][0]["what"].count("ops/") == 1
