@@ -25,7 +25,7 @@ jobs:
       - uses: actions/setup-python@v7
         with:
           python-version: "3.11"
-      - run: pip install -c binder/requirements.txt -e '.[site]'
+      - run: pip install -c binder/requirements.txt -c .github/site-constraints.txt -e '.[site]'
       - run: python -m tests.pyodide_folder pyodide
       - run: kubedev site --out site --pyodide pyodide
       - uses: actions/upload-pages-artifact@v5

@@ -217,3 +217,11 @@ def test_an_image_has_instructor_material_unless_it_is_built_for_students(for_st
     assert any(map(is_note, cells)) != for_students
     assert (tmp_path / "labs/teaching.md").exists() != for_students
     assert (tmp_path / "labs" / STUDENT_MARKER).exists() == for_students
+
+
+def test_the_sites_pins_add_its_extra_to_binders() -> None:
+    lines = (ROOT / ".github" / "site-constraints.txt").read_text("utf-8").splitlines()
+    pinned = dict(line.split("==") for line in [*PINS, *lines])
+    assert len(pinned) == len(PINS) + len(lines)
+    for dependency in map(Requirement, PROJECT["optional-dependencies"]["site"]):
+        assert dependency.specifier.contains(pinned[canonicalize_name(dependency.name)])
