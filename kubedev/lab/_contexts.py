@@ -1,6 +1,5 @@
 """kubectl's contexts in a notebook. A context is the name of a variable that holds a cluster."""
 
-import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -11,7 +10,6 @@ from kubedev.lab.cluster import Cluster
 DEFAULT_CONTEXT = "cluster"
 NO_CLUSTER_HINT = "Run the cell that creates the cluster first, such as cluster = Cluster(nodes=1)."
 USAGE = "The config commands are use-context NAME, get-contexts and current-context."
-_NAMES_A_CONTEXT = re.compile(r"^\s*%%?kubectl\b[^#\n]*\s(--context[ =]|config +use)", re.MULTILINE)
 
 
 class Contexts:
@@ -20,8 +18,6 @@ class Contexts:
     def __init__(self, variables: Mapping[str, Any]) -> None:
         self.variables = variables
         self.current = DEFAULT_CONTEXT
-        self.cell: tuple[str | None, str] = (None, "")  # the ID and the text of the cell that is running
-        self._last_runs: dict[str, tuple[str, str]] = {}  # each cell's text and context, by ID
 
     @property
     def clusters(self) -> dict[str, Cluster]:
@@ -46,20 +42,6 @@ class Contexts:
             hint = "A context is the name of a notebook variable that holds a Cluster."
             raise self._error(f'context "{name}" does not exist', hint)
         raise self._error("this notebook has no variable named cluster", NO_CLUSTER_HINT)
-
-    def record_run(self) -> str:
-        """Remember the running cell's context. Return a hint if the cell was probably meant for another one."""
-        cell_id, text = self.cell
-        if not cell_id:
-            return ""
-        last_text, last = self._last_runs.get(cell_id, (text, self.current))
-        self._last_runs[cell_id] = text, self.current
-        if text != last_text or self.current in (last, DEFAULT_CONTEXT) or _NAMES_A_CONTEXT.search(text):
-            return ""
-        return (
-            f'This cell last ran on the context "{last}", but this time it runs on "{self.current}". '
-            f"To go back, run %kubectl config use-context {last} in a new cell, and then run this cell again."
-        )
 
     def _error(self, problem: str, hint: str = "") -> KubectlError:
         names = ", ".join(self.clusters)

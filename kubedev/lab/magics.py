@@ -40,6 +40,7 @@ CELL_MISTAKES = {
 def load(ipython: Any) -> None:
     """Register the magics with an IPython shell."""
     contexts = Contexts(ipython.user_ns)
+    last_runs: dict[str, tuple[str, str]] = {}  # each cell's text and context, by the cell's ID
 
     def kubectl(line: str, cell: str | None = None) -> None:
         """Run kubectl against a simulated cluster, which at first is the one in the variable `cluster`.
@@ -73,14 +74,25 @@ def load(ipython: Any) -> None:
         elif contexts.current != DEFAULT_CONTEXT and re.search(r"(?m)^cluster *=(?!=)", info.raw_cell or ""):
             print(contexts.configure(["use-context", DEFAULT_CONTEXT]), end="")
 
-    def note_cell(info: Any) -> None:
-        contexts.cell = getattr(info, "cell_id", None), info.raw_cell or ""
+    def explain_other_context(result: Any) -> None:
+        """Say if a cell ran on another cluster than last time. This comes last, below any advice from kubectl."""
+        if result is None or not (cell_id := getattr(result.info, "cell_id", None)):
+            return
+        text, current = result.info.raw_cell, contexts.current
+        last_text, last = last_runs.get(cell_id, (text, current))
+        last_runs[cell_id] = text, current
+        if text == last_text and current not in (last, DEFAULT_CONTEXT) and _relies_on_current_context(text):
+            hint = (
+                f'Hint: This cell ran on the context "{current}", but last time it ran on "{last}". '
+                f"To go back, run %kubectl config use-context {last} in a new cell, and then run this cell again."
+            )
+            print(hint, file=sys.stderr, flush=True)
 
     ipython.register_magic_function(no_var_expand(kubectl), "line_cell")
     register_guard_magic(ipython)
     shorten_tracebacks()
     ipython.events.register("pre_run_cell", reset_context)
-    ipython.events.register("pre_run_cell", note_cell)
+    ipython.events.register("post_run_cell", explain_other_context)
     if _explain_mistake not in ipython.events.callbacks["post_run_cell"]:
         ipython.events.register("post_run_cell", _explain_mistake)
 
@@ -98,8 +110,6 @@ def _run(ipython: Any, contexts: Contexts, line: str, manifest: str) -> str:
     cluster = contexts.find(name)
     if contexts.is_ambiguous:
         print(f"[context: {name}]", flush=True)
-    if context is None and (hint := contexts.record_run()):
-        print(f"Hint: {hint}", file=sys.stderr, flush=True)
     _warn_if_rewound(cluster, name)
     output = cluster.kubectl(" | ".join(map(shlex.join, [words, *pipes])), manifest)
     if verb != "edit" or pipes or {"-h", "--help"} & set(arguments):
@@ -108,6 +118,14 @@ def _run(ipython: Any, contexts: Contexts, line: str, manifest: str) -> str:
     flag = f" --context {name}" if contexts.is_ambiguous or name != DEFAULT_CONTEXT else ""
     ipython.set_next_input(f"%%kubectl{flag} apply -f -\n{output}")
     return "The manifest is in a new cell below. Click that cell, change it, and then run it."
+
+
+def _relies_on_current_context(cell: str) -> bool:
+    """Return whether a cell sends kubectl commands to a cluster without ever naming a context."""
+    commands = re.findall(r"(?m)^\s*%%?kubectl\b(.*)", cell.replace("\\\n", " "))
+    if any(re.search(r"--context[ =]|\bconfig +use", command) for command in commands):
+        return False
+    return any(command.split()[:1] not in ([], ["config"], ["help"]) for command in commands)
 
 
 def _explain_mistake(result: Any) -> None:

@@ -44,6 +44,11 @@ def test_other_runs_get_no_hint(run, first, second):
     assert run(*first).err == run(*second).err == ""
 
 
+def test_the_hint_comes_after_an_error(run):
+    run("cluster", "%kubectl delete pod trainer")
+    assert "use-context cluster" in run("broken", "%kubectl delete pod trainer").err.splitlines()[-1]
+
+
 @pytest.mark.parametrize(
     "source", [f"{GET} --context=cluster", f"{GET}\n%kubectl config use-context broken\n{GET}"]
 )
