@@ -84,7 +84,8 @@ def load(ipython: Any) -> None:
         if text == last_text and current not in (last, DEFAULT_CONTEXT) and _relies_on_current_context(text):
             hint = (
                 f'Hint: This cell ran on the context "{current}", but last time it ran on "{last}". '
-                f"To go back, run %kubectl config use-context {last} in a new cell, and then run this cell again."
+                f"To go back, run %kubectl config use-context {last} in a new cell. For the same results as before, "
+                f'also rerun the cell that creates "{last}" and then the cells after it, in order.'
             )
             print(hint, file=sys.stderr, flush=True)
 
