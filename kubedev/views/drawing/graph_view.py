@@ -30,10 +30,9 @@ def draw_graph(graph: "nx.Graph[Any]", width: float = WIDTH) -> Canvas:
     - `mark` draws a node as a device in that style, such as "free".
     - `kind` gives a node an icon, if there is an icon with that name.
     - `color` highlights a node or an edge.
-    - `note` puts a word or two below a node.
-    - `if_empty`, on the graph itself, is the text to show if there are no nodes.
     """
     columns = cut_columns(graph, layers_of(graph)[: int(width // _MIN_COLUMN_WIDTH)], MAX_ROWS)
+    # The course's own graphs can have a `note` below a node, such as "best hint".
     below = {node: _NOTE_HEIGHT if note else 0 for node, note in graph.nodes(data="note")}
     height = max((sum(_ROW_HEIGHT + below[node] for node in column) for column in columns), default=0) + 12
     column_width = width / max(len(columns), 1)
