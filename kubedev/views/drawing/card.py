@@ -64,7 +64,7 @@ def table_html(table: Table) -> str:
     """Return a table with its caption."""
     head = ""
     for column in table.columns:  # A heading may only break inside a word if that word is very long.
-        breakable = ' class="kdl-long-word"' if any(len(word) > 16 for word in column.split()) else ""
+        breakable = ' class="kdl-long-word"' if any(len(word) > 14 for word in column.split()) else ""
         head += f'<th scope="col"{breakable}>{escape(column)}</th>'
     rows = "".join(
         f"<tr>{''.join(f'<td>{escape(str(cell))}</td>' for cell in row)}</tr>" for row in table.rows
