@@ -8,7 +8,7 @@ from kubedev.course.lab08.exercises import restore_allocations_exercise
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Choice, Lesson, Options, Question, Step, Toggle
 from kubedev.views.diagrams.node_devices import NodeDevices, draw_node_devices
-from kubedev.views.diagrams.restart import _snapshot, read_restart
+from kubedev.views.diagrams.restart import read_restart, take_snapshot
 from kubedev.views.diagrams.restart_timeline import draw_restart
 from kubedev.views.drawing import Diagram
 
@@ -210,7 +210,7 @@ def restart_explorer(reboot: bool, init_container: bool, plugin_returns: bool, c
     """Restart the kubelet or reboot the whole node, and draw what happens."""
     with start_cluster(web=True, inference=init_container) as cluster:
         # A restart is a single event, so a plugin that dies during it has to be killed first. Draw the earlier state.
-        before, saved = _snapshot(cluster.state, NODE, GPU), cluster.checkpoint()
+        before, saved = take_snapshot(cluster.state, NODE, GPU), cluster.checkpoint()
         text = {"intact": saved, "corrupted": corrupt_checkpoint(saved), "missing": ""}[checkpoint]
         if not (plugin_returns or reboot):
             cluster.kill_plugin(GPU)

@@ -16,7 +16,7 @@ from kubedev.api.types.resource_claims import ResourceClaim
 from kubedev.scheduler.dra import shortfall
 from kubedev.scheduler.dra.shortfall import Obstacle, Shortfall, find_shortfalls
 from kubedev.scheduler.dra.steps import Allocation, AllocationError
-from kubedev.scheduler.dra.tracker import Claims, pod_resource_claims
+from kubedev.scheduler.dra.tracker import Claims, claim_name_of, pod_resource_claims
 from kubedev.scheduler.plugins.dynamic_resources import DynamicResources, UnavailableClaims
 from kubedev.scheduler.status import Status
 from kubedev.tools.dump.scheduler_view import SchedulerView
@@ -75,10 +75,10 @@ def claims_in_view(view: SchedulerView, pod: Pod) -> Claims:
 def unallocated_claims(view: SchedulerView, pod: Pod) -> Iterator[str]:
     """Yield the `namespace/name` of each of the pod's claims that is in the dump but isn't allocated."""
     for entry in pod.resource_claims:
-        name = entry.resource_claim_name or pod.resource_claim_statuses.get(entry.name)
-        claim = view.state.listers.claims.claims.get(f"{pod.namespace}/{name}")
-        if claim and claim.allocation is None:
-            yield claim.key
+        with suppress(ValueError):  # The claim hasn't been created, or it isn't in the dump.
+            claim = view.state.listers.claims.claim(f"{pod.namespace}/{claim_name_of(pod, entry)}")
+            if claim.allocation is None:
+                yield claim.key
 
 
 def failed_requests(

@@ -87,7 +87,8 @@ class Restart:
         return graph
 
 
-def _snapshot(state: ClusterState, node: str, resource: str) -> Snapshot:
+def take_snapshot(state: ClusterState, node: str, resource: str) -> Snapshot:
+    """Return the state of one resource on a node."""
     kubelet = state.kubelets[node]
 
     def ordered(ids: Any) -> tuple[str, ...]:
@@ -176,9 +177,9 @@ def read_restart(history: History, node: str, resource: str = "") -> Restart:
         restarts[start].reboot,
         checkpoint_text(manager),
         manager.read_error,
-        _snapshot(before, node, resource),
-        _snapshot(restored, node, resource),
-        _snapshot(after, node, resource),
+        take_snapshot(before, node, resource),
+        take_snapshot(restored, node, resource),
+        take_snapshot(after, node, resource),
         plugin_returned,
         _outcomes([before, restored, after], node, resource),
     )

@@ -9,7 +9,7 @@ from kubedev.views.drawing.colors import COLORS, Color
 from kubedev.views.drawing.geometry import Box, Point, layers_of, spread
 from kubedev.views.drawing.icons import ICONS
 from kubedev.views.drawing.surface import WIDTH
-from kubedev.views.style import text_width
+from kubedev.views.style import text_width, wrap_text
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -115,8 +115,8 @@ def _draw_node(canvas: Canvas, box: Box, label: str, data: Mapping[str, Any]) ->
         indent = 22
         scale = 0.33 if data["kind"] in ("cpu", "memory") else 0.62
         canvas.icon(box.x + 19, box.cy, data["kind"], color=color or "ink", scale=scale)
-    room, words, lines = box.width - indent - 12, label.split(), [label]
-    if text_width(label, 13) > room and (half := len(words) // 2):
-        lines = [" ".join(words[:half]), " ".join(words[half:])]
+    room = box.width - indent - 12
+    wrapped = wrap_text(label, room, 13)
+    lines = wrapped if len(wrapped) == 2 else [label]  # A longer label is truncated, and gets a tooltip.
     for line, y in zip(lines, spread(len(lines), box.y + 2, box.bottom - 2), strict=True):
         canvas.text(box.cx + indent / 2, y, line, size=13, anchor="middle", max_width=room)
