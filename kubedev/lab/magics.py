@@ -75,7 +75,7 @@ def load(ipython: Any) -> None:
             print(contexts.configure(["use-context", DEFAULT_CONTEXT]), end="")
 
     def explain_other_context(result: Any) -> None:
-        """Say if a cell ran on another cluster than last time. This comes last, below any advice from kubectl."""
+        """Print a hint below a cell's output if it ran on a different cluster than it did last time."""
         if result is None or not (cell_id := getattr(result.info, "cell_id", None)):
             return
         text, current = result.info.raw_cell, contexts.current

@@ -274,10 +274,10 @@ def large_node_explorer(gpus: int, numa: int, needed: int, in_use: int, unhealth
     ids = [devices[n].id for n in sorted(range(gpus), key=lambda n: n * 0.618 % 1)]
     used, broken = ids[: gpus * in_use // 100], ids[gpus - gpus * unhealthy // 100 :]
     diagram = AllocationCase(needed, 0b1, devices, used, broken).draw()
-    if both := set(used) & set(broken):
+    if set(used) & set(broken):
         return replace(
             diagram,
-            caption=f"{diagram.caption} The unhealthy GPUs include {len(both)} of those in use.",
+            caption=f"{diagram.caption} A GPU that is both in use and unhealthy is shown as unhealthy.",
         )
     return diagram
 

@@ -209,7 +209,8 @@ def finished_init_container() -> Question:
 def restart_explorer(reboot: bool, init_container: bool, plugin_returns: bool, checkpoint: str) -> Diagram:
     """Restart the kubelet or reboot the whole node, and draw what happens."""
     with start_cluster(web=True, inference=init_container) as cluster:
-        # A restart is a single event, so a plugin that dies during it has to be killed first. Draw the earlier state.
+        # A restart is a single event, so a plugin that dies during it has to be killed first.
+        # Save the state now, so that the "Before" column shows a working plugin.
         before, saved = take_snapshot(cluster.state, NODE, GPU), cluster.checkpoint()
         text = {"intact": saved, "corrupted": corrupt_checkpoint(saved), "missing": ""}[checkpoint]
         if not (plugin_returns or reboot):

@@ -368,8 +368,8 @@ def explain_stuck_pod(dump: Dump, view: SchedulerView, pod: Pod) -> Iterator[Fin
     if pod.phase == "Pending" and (claims := list(unallocated_claims(view, pod))):
         lines = [
             *(f"The pod can't start, because its ResourceClaim {key} isn't allocated." for key in claims),
-            "Setting nodeName bypasses the scheduler, which allocates claims. If the pod's manifest sets it, "
-            "create the pod again with a nodeSelector instead.",
+            "Only the scheduler allocates claims, and setting nodeName bypasses it. "
+            "If the pod's manifest sets nodeName, create the pod again with a nodeSelector instead.",
             *(line for line in waiting if line.strip() != WAITING_HINTS["ContainerCreating"]),
         ]
     info = view.node(pod.node_name)

@@ -188,7 +188,10 @@ def describe_first_nodes(
 
 
 def describe_unallocatable_devices(infos: Sequence[NodeInfo], causes: Iterable[Cause]) -> Iterator[str]:
-    """For each resource that is short, name the first node with unallocatable devices, unless the cause says so."""
+    """For each resource that the pod is short of, name the first node that has unallocatable devices.
+
+    Skip a resource whose cause is "unhealthy", because the report already explains it.
+    """
     for cause in causes:
         name = cause.resource
         node = next((info.node for info in infos if count_unhealthy(name, info.node)), None)
@@ -200,14 +203,14 @@ def describe_unallocatable_devices(infos: Sequence[NodeInfo], causes: Iterable[C
 
 
 def describe_lost_devices(infos: Sequence[NodeInfo], causes: Iterable[Cause]) -> Iterator[str]:
-    """For each device resource that is short, name the nodes whose pods hold more than the node's capacity."""
+    """Name the nodes whose pods hold more devices than the node's capacity, for each resource in `causes`."""
     for name in (one.resource for one in causes if "/" in one.resource and one.kind != "overflow"):
         listing = (info for info in infos if name in info.node.capacity)
         over = [info for info in listing if info.requested.get(name) > info.node.capacity[name].value()]
         for info in over[:MAX_DETAILED_NODES]:
             yield (
                 f"The pods on node {info.name} hold {info.requested.get(name)} {name}, but its capacity is "
-                f"{info.node.capacity[name].value()}. The node may have lost devices, so check their plugin."
+                f"{info.node.capacity[name].value()}. The node may have lost devices, so check its device plugin."
             )
         if others := [info.name for info in over[MAX_DETAILED_NODES:]]:
             yield f"The pods on {abbreviate(others, 8)} also hold more {name} than their node's capacity."

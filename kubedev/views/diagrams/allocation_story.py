@@ -281,7 +281,9 @@ class AllocationStory:
             return f"The kubelet reuses {taken} from the pod's init containers."
         if step.rule == "preferred" and (others := self._passed_over(step)):
             tied = _number_word(len(step.taken | others))
-            return f"{subject} takes {count} of the {tied} preferred {noun}s that qualify, and any {count} would do."
+            return (
+                f"{subject} takes {count} of the {tied} remaining preferred {noun}s, which are equally good."
+            )
         if step.rule == "preferred":
             return f"{subject} takes {taken}, which the plugin prefers."
         if step.rule == "aligned" and step.taken == step.offered:

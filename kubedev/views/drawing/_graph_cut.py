@@ -10,9 +10,11 @@ _MAX_RESULT_ROWS = 64
 
 
 def cut_columns(graph: "nx.Graph[Any]", columns: list[list[Hashable]], rows: int) -> list[list[Hashable]]:
-    """Cut each column to about `rows` nodes, dropping free devices and other pods' first, and colored nodes last.
+    """Cut each column to about `rows` nodes.
 
-    A column grows to keep the result (the allocated devices and the nodes with a note), and to avoid false dead ends.
+    Devices that are free or used by another pod are dropped first, and colored nodes are dropped last. A column can
+    exceed `rows` to show the result, which is the allocated devices and the nodes with a note. Each remaining node
+    also keeps a neighbor on each side where it had one, so that it doesn't look like a dead end.
     """
     import networkx as nx
 

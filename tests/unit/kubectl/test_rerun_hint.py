@@ -1,4 +1,4 @@
-"""A cell that is rerun on another cluster than last time says so."""
+"""A cell that is rerun on a different cluster gets a hint."""
 
 import re
 

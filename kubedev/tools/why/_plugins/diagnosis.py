@@ -155,7 +155,7 @@ def _describe_absence(dump: Dump, resource: str) -> Iterator[str]:
         yield "The input has no DaemonSets at all, so the plugin may be missing only from the input."
     else:
         yield "The plugin may not be installed, or the input may lack its namespace or be anonymized."
-    yield "To look for it, run: kubectl get daemonsets,pods -A -o wide"
+    yield "To look for the plugin, run: kubectl get daemonsets,pods -A -o wide"
     yield SECOND_PLUGIN
 
 

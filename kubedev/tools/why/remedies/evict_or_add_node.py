@@ -51,8 +51,9 @@ NEW_NODE_NAME = "one-more-node"
 def propose_removing_pods(
     view: SchedulerView, pod: Pod, groups: tuple[Group, ...], failing: Sequence[Pod] = ()
 ) -> Iterator[ProposedChange]:
-    """Name the pods that take up the room. Terminating pods go first, then `failing` ones, then as in preemption.
+    """Name the pods that take up the room.
 
+    Terminating pods are picked first, and then `failing` ones. The rest are picked as they are in preemption.
     DaemonSet pods, static pods and the cluster's own components are never picked.
     """
     leaving = [one.pod for info in view.nodes for one in info.pods if one.pod.deletion_timestamp is not None]

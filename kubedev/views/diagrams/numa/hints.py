@@ -156,7 +156,7 @@ def draw_hints(hardware: Hardware, hints: ResourceHints, *, control: str | None 
 
 
 def describe_shortage(hardware: Hardware, hints: ResourceHints) -> str:
-    """Return a sentence with both numbers if the whole machine has too few free CPUs or devices, or else ""."""
+    """Say how much the pod needs and how much is free. Return "" if the machine has enough."""
     components = [one for one in hardware.components if one.resource == hints.resource]
     free = sum(one.usable or one.mark == "taken" for one in components)
     if not components or free >= hints.request:
