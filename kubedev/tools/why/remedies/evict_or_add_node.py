@@ -59,12 +59,11 @@ def propose_removing_pods(
     leaving = [one.pod for info in view.nodes for one in info.pods if one.pod.deletion_timestamp is not None]
     leaving = [one for one in leaving if not must_keep_running(one)]
     preferred = [*(one for one in failing if not must_keep_running(one)), *leaving]
-    victims: Sequence[Pod] = ()
-    if failing and leaving and fits_without(view, pod, leaving):
-        victims = choose_failing_first(view, pod, groups, leaving)
-    # Those victims are all on one node, which may not be enough for a rule such as anti-affinity within a zone.
-    if preferred and not (victims and fits_without(view, pod, victims)):
-        victims = choose_failing_first(view, pod, groups, preferred)
+    victims = choose_failing_first(view, pod, groups, preferred) if preferred else ()
+    if leaving and any(one not in leaving for one in victims) and fits_without(view, pod, leaving):
+        # Removing pods from one node may not be enough for a rule such as anti-affinity within a zone.
+        on_one_node = choose_failing_first(view, pod, groups, leaving)
+        victims = on_one_node if fits_without(view, pod, on_one_node) else victims
     if victims := victims or choose_victims(view, pod, groups):
         staying = [one for one in victims if one.deletion_timestamp is None]
         first = (staying or victims)[0]
