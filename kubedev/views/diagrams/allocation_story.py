@@ -281,9 +281,7 @@ class AllocationStory:
             return f"The kubelet reuses {taken} from the pod's init containers."
         if step.rule == "preferred" and (others := self._passed_over(step)):
             tied = _number_word(len(step.taken | others))
-            return (
-                f"{subject} takes {count} of the {tied} remaining preferred {noun}s, which are equally good."
-            )
+            return f"{subject} takes {count} of the {tied} remaining preferred {noun}s, chosen arbitrarily."
         if step.rule == "preferred":
             return f"{subject} takes {taken}, which the plugin prefers."
         if step.rule == "aligned" and step.taken == step.offered:
