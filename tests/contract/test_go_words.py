@@ -112,6 +112,8 @@ def test_killed_plugin_gives_eof_and_then_connection_refused(directory: Path) ->
     causes = ("EOF", f"read unix @->{client.socket}: read: connection reset by peer")
     _, end = ended.wait(lambda notes: len(notes) == 2)
     assert end in [str(RpcError("Unavailable", f"error reading from server: {cause}")) for cause in causes]
+    # The stream can fail before gRPC has dropped the dead connection, and a call on that connection gets EOF too.
+    assert eventually(lambda: isinstance(client.dial(0.2), RpcError))
     refused = unreachable(client.socket, "connection refused")
     assert allocate(client, "d0") == RpcError("Unavailable", refused)
     client.close()
