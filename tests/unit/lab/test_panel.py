@@ -1,5 +1,6 @@
 """How the live diagram and its cluster affect each other, and how a cluster's results print."""
 
+import json
 import time
 
 import pytest
@@ -8,7 +9,9 @@ from IPython.lib.pretty import pretty
 
 from kubedev import Cluster
 from kubedev.lab import Lab, magics
+from kubedev.views.live.facts import kubectl_status
 from kubedev.views.texts import ui_text
+from tests.support.system import needs_unix_sockets
 
 GPU = "nvidia.com/gpu"
 POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: p, %s}\nspec: {containers: [{name: c, image: i}], %s}"
@@ -188,6 +191,57 @@ def test_a_click_says_what_became_of_a_plugin_in_a_pod(nvidia_cluster):
     assert ui_text("did.kill_plugin.backoff") in click(panel, "kill_plugin", **plugin)
     assert ui_text("did.advance.registered", seconds=10) in click(panel, "advance", seconds=10)
     assert ui_text("did.restart_kubelet.registered") in click(panel, "restart_kubelet", node="gpu-node-1")
+
+
+@pytest.mark.parametrize(
+    ("layout", "replicated", "parts"),
+    [("all-disabled", GPU, 3), ("all-balanced", "nvidia.com/mig-1g.10gb", 8)],
+)
+def test_a_second_click_repairs_all_the_parts_of_that_gpu_and_no_others(layout, replicated, parts):
+    sharing = {"timeSlicing": {"resources": [{"name": replicated, "replicas": 3}]}}
+    config = json.dumps({"version": "v1", "flags": {"migStrategy": "mixed"}, "sharing": sharing})
+    patch = json.dumps({"data": {"config.yaml": config}})
+    with Cluster(gpus=2, controllers=True, transport="memory") as cluster:
+        cluster.apply("nvidia-device-plugin-config")
+        cluster.kubectl(f"-n kube-system patch configmap nvidia-device-plugin -p '{patch}'")
+        cluster.kubectl(f"label node gpu-node-1 nvidia.com/mig.config={layout} --overwrite")
+        cluster.kubectl("-n kube-system rollout restart daemonset nvidia-device-plugin")
+        panel, offered = cluster.show(), []
+        first, *_, last = cluster.state.plugins["gpu-node-1", replicated].devices
+        for device, healthy in ((first, False), (last, False), (first, True), (last, True)):
+            click(panel, "set_health", resource=replicated, device=device.id, healthy=healthy)
+            offered.append(sum(n.value() for name, n in cluster.node().allocatable.items() if "/" in name))
+    assert offered == [parts, 0, parts, 2 * parts]
+
+
+@needs_unix_sockets
+def test_waking_up_is_not_reported_as_a_result_of_the_click():
+    with Cluster(transport="grpc") as cluster:
+        cluster.start_plugin(GPU, devices=4)
+        panel = cluster.show()
+        until(lambda: cluster.suspend() or cluster.suspended)
+        assert ui_text("did.advance.registered", seconds=1) not in click(panel, "advance", seconds=1)
+
+
+@pytest.mark.parametrize(
+    ("action", "note"),
+    [
+        ({"do": "restart_kubelet"}, "did.restart_kubelet.registered"),
+        ({"do": "kill_plugin", "resource": GPU}, "did.kill_plugin.no-pod"),
+        (FAIL_D0, "did.unhealthy"),
+    ],
+)
+def test_a_registration_that_is_under_way_does_not_change_the_note(cluster, action, note):
+    panel = caught_up(cluster.show())
+    at = max(n for n, state in enumerate(panel._states) if all(m.key != "registered" for m in state.messages))
+    send(panel, act=action, at=at)
+    assert ui_text(note, devices="d0") in panel._fields["report"]["text"]
+
+
+def test_a_pod_is_drawn_as_running_once_the_kubelet_reports_it(nvidia_cluster):
+    uid, states = nvidia_cluster.pod("trainer").uid, caught_up(nvidia_cluster.show())._states
+    pods = [(state, state.store.pods[uid]) for state in states if uid in state.store.pods]
+    assert {kubectl_status(state, pod) for state, pod in pods if pod.phase == "Running"} == {"Running"}
 
 
 def test_a_click_says_what_became_of_a_plugin_without_a_pod_and_of_a_waiting_pod(cluster):
