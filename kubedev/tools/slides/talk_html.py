@@ -41,7 +41,8 @@ def _slide_html(slide: Slide, footer: str, *, notes: bool) -> str:
     tag = "h1" if slide.kind == "title" else "h2"
     html = f"<{tag}>{with_formulas(slide.headline, inline_html)}</{tag}>"
     if slide.lead:
-        html += f'<p class="lead">{with_formulas(slide.lead, inline_html)}</p>'
+        paragraphs = (with_formulas(text, inline_html) for text in slide.lead.split("\n\n"))
+        html += f'<p class="lead">{"<br>".join(paragraphs)}</p>'
     if slide.link:
         html += f'<p class="link"><a href="{escape(slide.link)}">{escape(slide.link)}</a></p>'
     visuals = "".join(map(_visual_html, slide.visuals))

@@ -239,3 +239,38 @@ def test_a_whole_notebook_names_a_widget_that_it_cannot_show(tmp_path):
     cell.outputs = [nbformat.v4.new_output("display_data", widget)]
     deck_html(notebook(cell), {}, tmp_path, warn=warnings.append)
     assert [cell.id in warning for warning in warnings] == [True]
+
+
+def exercise_paragraphs(folder, lab, *blocks):
+    lab["exercise"].source = "\n\n".join(["## Exercise: fix it", *blocks])
+    talk = plan(folder, lab)
+    assert [slide.headline for slide in talk.slides].count("Exercise: fix it") == 1
+    return pages(talk)["Exercise: fix it"].select_one(".lead").decode_contents().split("<br/>")
+
+
+def test_an_exercise_shows_each_paragraph_up_to_the_word_cell(tmp_path, lab):
+    blocks = "Ten minutes", "The\ntask. Run the next cell. Wait.", "This cell resets it.", "Work in pairs."
+    assert exercise_paragraphs(tmp_path, lab, *blocks) == ["Ten minutes", "The task.", "Work in pairs."]
+
+
+@pytest.mark.parametrize(
+    "hidden",
+    [
+        "<details><summary>Answer</summary>\n\nDelete `web`.\n\n![](my%20logo.png)\n\n</details>",
+        "<DETAILS class='hint'>\n\nOne.\n\n<details>\n\nTwo.\n\n</details>\n\nThree.\n\n</DETAILS>",
+        "<!-- One.\n\nTwo <details>.\n\nThree. -->",
+        "[//]: # (Delete web.)",
+        "```html\n<details>\n```",
+        "---",
+    ],
+)
+def test_an_exercise_keeps_hidden_text_off_its_slide(tmp_path, lab, hidden):
+    shown = exercise_paragraphs(
+        tmp_path, lab, hidden, "The task. <!-- Easy. -->", hidden, "Open `<details>`."
+    )
+    assert shown == ["The task.", "Open <code>&lt;details&gt;</code>."]
+
+
+@pytest.mark.parametrize("opening", ["<details>", "<!--"])
+def test_an_unclosed_box_hides_the_rest_of_an_exercises_cell(tmp_path, lab, opening):
+    assert exercise_paragraphs(tmp_path, lab, "The task.", opening, "Delete web.") == ["The task."]
