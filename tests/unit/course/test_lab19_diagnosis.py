@@ -203,3 +203,15 @@ def test_a_surprise_ticket_never_shows_its_number_and_can_be_started_over(capsys
     assert load_result("19:diagnose:surprise") is load_result("19:surprise-check") is True
     with lab.surprise(seed=int(re.search(r"seed=(\d+)", ticket)[1])) as again:
         assert again.kubectl("get pods -A -o wide") == pods
+
+
+@pytest.mark.parametrize(
+    ("cause", "old"),
+    [("selector", "The pod's selector matches no node"), ("taint", "The pod doesn't tolerate a taint")],
+)
+def test_a_choice_that_can_be_true_of_another_pod_names_the_ticket_and_keeps_its_old_label(cause, old):
+    assert "ticket" in CAUSE_CHOICES[cause]
+    with lab.incident(1) as cluster:
+        card = lab.diagnose(cluster)
+        card.answer("Manifest", cause)  # Only the first answer is saved.
+        assert card.answer("Manifest", old) == card.answer("Manifest", CAUSE_CHOICES[cause])
