@@ -11,7 +11,7 @@ from typing import Any
 
 from kubedev.api.field_reader import Fields
 from kubedev.api.matching.node_selector import required_node_affinity
-from kubedev.api.names import PODS
+from kubedev.api.names import PODS, is_extended_resource_name
 from kubedev.api.objects import Node, Pod
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.scheduler.cache.snapshot import priority_of
@@ -111,7 +111,9 @@ def check_device_plugins(
             nodes = [
                 one for one in nodes if find_evidence(one, resource) or find_related_evidence(one, resource)
             ]
-        report = diagnose_plugin(dump, pod, resource, nodes) if nodes else PluginReport([])
+        report = PluginReport([])
+        if nodes and is_extended_resource_name(resource):
+            report = diagnose_plugin(dump, pod, resource, nodes)
         kind = PLUGIN_DOWN if report.is_down else "device plugin"
         found = [Finding(kind, tuple(report.lines), report.is_guess)] if report.lines else []
         needs_node = not pod.node_name and not find_dra_nodes(dump, resource)

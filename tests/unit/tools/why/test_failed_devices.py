@@ -118,3 +118,17 @@ def test_a_terminating_pod_is_named_if_it_alone_makes_room(why, crashes_on, leav
     counts = [(4, 4, 4 - [crashes_on, crashes_on, leaves_from].count(name)) for name in ("n0", "n1")]
     report = why(*full_nodes(*counts), leaving, broken, trainer({GPU: wanted}))
     assert fix(report["pods"][0], "pods gone", named)["moves"][0]["what"].count("ops/") == 1
+
+
+@pytest.mark.parametrize("amounts", [(3, 3), (0, 0), (8, 4), (4, 3)])
+@pytest.mark.parametrize(
+    ("resource", "can_register"),
+    [("kubernetes.io/batch-cpu", False), ("spare.kubernetes.io/memory", False), ("example.com/fpga", True)],
+)
+def test_devices_are_only_suspected_if_a_plugin_could_register_them(why, resource, can_register, amounts):
+    holder = other_pod("web", RUNNING)
+    holder["spec"]["containers"] = trainer({resource: 4})["spec"]["containers"]
+    report = why(node("n1", *({resource: amount} for amount in amounts)), holder, asker(resource))
+    (group,) = report["pods"][0]["groups"]
+    signs = group["details"], group["causes"][0]["kind"] == "unhealthy", finding(report, "device plugin")
+    assert any(signs) == can_register
