@@ -35,7 +35,9 @@ def draw_limits(cpu: str, memory: str) -> Diagram:
         f"The CPU-hungry container {cpu_outcome}, and the memory-hungry one {memory_outcome}",
         f"One container has enough work to keep {_WORKLOAD.threads} CPUs busy for {run.free} ms. "
         f"The other one grows until it uses {_WORKLOAD.peak} MiB.",
-        tables=[Table("Usage", ("Time", "CPUs", "Memory"), rows)],
+        tables=[
+            Table("Usage", ("Time", "CPU-hungry container's CPUs", "Memory-hungry container's memory"), rows)
+        ],
     )
 
 

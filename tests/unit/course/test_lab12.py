@@ -155,3 +155,10 @@ def test_the_manuals_examples_work():
             exec(source, names)
             with names["cluster"] as cluster:
                 assert evictions(cluster) == [("batch-job", 2)]
+
+
+@pytest.mark.parametrize(("peak", "key"), [(28, "80 s: waits"), (31, "80 s: evicts trainer")])
+def test_the_graph_and_table_name_the_pressure_when_it_starts(peak, key):
+    diagram = lab.spike_explorer(peak=peak, seconds=60)
+    assert next(node for node, label in diagram.graph.nodes(data="label") if "MemoryPressure" in label) == key
+    assert next(row[0] for row in diagram.tables[0].rows if "MemoryPressure" in row[2]) == "80 s"
