@@ -18,6 +18,7 @@ from kubedev.course.lab12.night import (
 )
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.views.diagrams.eviction.ranking import draw_ranking
+from kubedev.views.drawing import draw_graph
 
 MANUAL = Path(__file__).parents[3] / "labs/docs/kubelet.md"
 
@@ -162,3 +163,9 @@ def test_the_graph_and_table_name_the_pressure_when_it_starts(peak, key):
     diagram = lab.spike_explorer(peak=peak, seconds=60)
     assert next(node for node, label in diagram.graph.nodes(data="label") if "MemoryPressure" in label) == key
     assert next(row[0] for row in diagram.tables[0].rows if "MemoryPressure" in row[2]) == "80 s"
+
+
+def test_the_graph_has_room_to_name_the_evicted_pod():
+    drawing = draw_graph(lab.spike_explorer(peak=28, seconds=180).graph).content()
+    assert "trainer" in drawing
+    assert "…" not in drawing
