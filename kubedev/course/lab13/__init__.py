@@ -57,11 +57,9 @@ def _place_trainer(
     if not describe_gpu:
         return diagram
     verdict = (
-        "its GPU is on the same NUMA node" if is_aligned(hardware) else "it reaches its GPU across NUMA nodes"
+        "Its GPU is on the same NUMA node" if is_aligned(hardware) else "It reaches its GPU across NUMA nodes"
     )
-    title = f"{diagram.title}, and {verdict}"
-    if ", but " in diagram.title:  # A third clause would be too much for one sentence.
-        title = f"{diagram.title}. {verdict[0].upper()}{verdict[1:]}"
+    title = f"{diagram.title}. {verdict}"
     caption = f"It has {describe_placement(hardware)}. {diagram.caption}"
     return replace(diagram, title=title, caption=caption, tables=[*diagram.tables, hardware.table()])
 

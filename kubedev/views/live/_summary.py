@@ -103,9 +103,8 @@ def _health_change(before: ClusterState, after: ClusterState, healthy: bool) -> 
             earlier = devices_on(before, node)
             for resource, devices in devices_on(after, node).items():
                 health = {device.id: device.healthy for device in earlier.get(resource, ())}
-                changed += [
-                    device for device in devices if device.healthy == healthy != health.get(device.id)
-                ]
+                matching = (device for device in devices if device.healthy == healthy)
+                changed += [device for device in matching if health.get(device.id) != healthy]
     if not changed:
         return ui_text("did.unheard")
     names = ", ".join(device.name for device in changed[:_MAX_NAMED])

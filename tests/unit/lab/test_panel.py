@@ -238,6 +238,14 @@ def test_a_registration_that_is_under_way_does_not_change_the_note(cluster, acti
     assert ui_text(note, devices="d0") in panel._fields["report"]["text"]
 
 
+def test_a_plugin_that_is_killed_while_it_registers_is_not_said_to_be_back(nvidia_cluster):
+    nvidia_cluster.kill_plugin(GPU)  # After a second kill, the kubelet delays the restart.
+    panel = caught_up(nvidia_cluster.show())
+    counts = [sum(message.key == "registered" for message in state.messages) for state in panel._states]
+    send(panel, act={"do": "kill_plugin", "resource": GPU}, at=counts.index(2) - 1)
+    assert ui_text("did.kill_plugin.backoff") in panel._fields["report"]["text"]
+
+
 def test_a_pod_is_drawn_as_running_once_the_kubelet_reports_it(nvidia_cluster):
     uid, states = nvidia_cluster.pod("trainer").uid, caught_up(nvidia_cluster.show())._states
     pods = [(state, state.store.pods[uid]) for state in states if uid in state.store.pods]
