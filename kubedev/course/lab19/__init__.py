@@ -146,7 +146,9 @@ def _who_complains() -> Question:
         data=draw_unmarked(),
         choices=[
             Choice(
-                "api", "The API server", "It accepts a request for `nvidia.com/gpu`, even if no node has one."
+                "api",
+                "The API server",
+                "It accepts a request for `nvidia.com/gpu`, even if no node offers GPUs.",
             ),
             Choice("default-scheduler", "The scheduler"),
             Choice("kubelet", "The kubelet", "The kubelet only sees pods that have been bound to its node."),

@@ -96,7 +96,7 @@ def _status(state: ClusterState, uid: str) -> str:
 
 
 def _health_change(before: ClusterState, after: ClusterState, healthy: bool) -> str:
-    """Name the devices whose health has changed to `healthy`. All the parts of a shared GPU fail together."""
+    """Name the devices that changed to the requested health. All the parts of a shared GPU fail together."""
     changed = []
     for node in after.kubelets:
         if after.kubelets[node].devices is not before.kubelets[node].devices:
