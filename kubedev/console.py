@@ -107,7 +107,9 @@ def read_bytes(path: str | os.PathLike[str], limit: int | None = None) -> bytes:
         raise OSError(errno.ENOENT, "the file name is empty")
     if "\0" in name:
         raise OSError(errno.EINVAL, "the file name contains a NUL character")
-    descriptor = os.open(name, os.O_RDONLY | getattr(os, "O_NONBLOCK", 0))
+    # JupyterLite takes O_NONBLOCK for a write, and would store back what we read, over any newer content.
+    nonblocking = 0 if sys.platform == "emscripten" else getattr(os, "O_NONBLOCK", 0)
+    descriptor = os.open(name, os.O_RDONLY | nonblocking)
     mode = os.fstat(descriptor).st_mode
     if stat.S_ISFIFO(mode) and name.startswith("/dev/"):
         os.set_blocking(descriptor, True)

@@ -20,6 +20,9 @@ MESSAGE = f"""\
 This would run the real kubectl on the cluster in your own kubeconfig, so kubedev stopped it.
 To use the lab's simulated cluster, write %kubectl, as in: %kubectl get pods
 If you do mean your real cluster, run %env {VARIABLE}=1 to allow it until the kernel restarts."""
+BROWSER_MESSAGE = """\
+The browser-only version can't run the real kubectl.
+To use the lab's simulated cluster, write %kubectl, as in: %kubectl get pods"""
 WARNING = """\
 Warning: this runs the real kubectl on the cluster in your own kubeconfig. \
 For the simulated cluster, write %kubectl, as in: %kubectl get pods"""
@@ -43,13 +46,10 @@ def register_guard_magic(shell: Any) -> None:
 
 
 def watch_shell_commands(shell: Any = None) -> None:
-    """Make an IPython shell, by default the current one, check its shell commands before it runs them.
-
-    The browser-only version can't start programs, so it needs no guard.
-    """
+    """Make an IPython shell, by default the current one, check its shell commands before it runs them."""
     if shell is None and "IPython" in sys.modules:
         shell = sys.modules["IPython"].get_ipython()
-    if shell is None or sys.platform == "emscripten" or hasattr(shell, "_kubedev_guard"):
+    if shell is None or hasattr(shell, "_kubedev_guard"):
         return
     shell._kubedev_guard = "warn"  # or "block", or "allow" once the warning has been shown
     # `!`, `!!`, `x = !`, `%sx`, `%system` and aliases all end up in one of these two methods.
@@ -88,6 +88,8 @@ def _check(shell: Any, script: str) -> None:
     """Block or warn about a shell script that runs kubectl, unless the reader has insisted."""
     from IPython.core.error import UsageError
 
+    if sys.platform == "emscripten" and runs_kubectl(script):
+        raise UsageError(BROWSER_MESSAGE)
     if os.environ.get(VARIABLE) == "1" or f"{VARIABLE}=1" in re.sub(r"(?m)^\s*#.*", "", script):
         return
     if shell._kubedev_guard == "allow" or not runs_kubectl(script):

@@ -79,6 +79,11 @@ def save_check(key: str, passed: bool) -> None:
         _save({**saved, PROGRESS_KEY: {**progress, key: passed}})
 
 
+def is_lost_on_reload() -> bool:
+    """Return whether the file only exists in a page's memory. JupyterLite needs a service worker to mount /drive."""
+    return sys.platform == "emscripten" and not os.path.isdir("/drive")
+
+
 def running_cell_key() -> str:
     """Return the lab's number and the running cell's ID, such as `04-exercise-1-check`, or "" if unknown."""
     shell: Any = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
@@ -96,8 +101,7 @@ def _find_notebook(cell_id: str, code: str) -> str:
     """Return the file name of the lab that contains a cell.
 
     We need this in JupyterLite, the browser-only version of the course, because its kernel doesn't know its
-    notebook's name. We search the original labs instead of the student's copies, because JupyterLite rewrites every
-    file that we read. If it rewrote the student's copy, the student could no longer save that notebook.
+    notebook's name. We search the original labs, because the student's copies aren't always available there.
     """
     if not cell_id:
         return ""
@@ -125,10 +129,17 @@ def _load() -> dict[str, Any]:
 def _save(values: Mapping[str, Any]) -> None:
     with suppress(OSError):  # In a read-only folder, answers just aren't saved.
         text = json.dumps(values, indent=1)
-        if sys.platform == "emscripten" or not FILE.is_file() or FILE.is_symlink():
+        if not FILE.is_file() or FILE.is_symlink():
             FILE.write_text(text, "utf-8")
             return
         # Another notebook's kernel must never read half a file, because it would then save over all of the answers.
+        if sys.platform == "emscripten":
+            # JupyterLite stores a file whole when it's closed. Pad the text, because truncate() corrupts the file.
+            with FILE.open("r+b") as file:
+                length = len(file.read())
+                file.seek(0)
+                file.write(text.encode().ljust(length))
+            return
         draft = FILE.with_name(f"{FILE.name}.{os.getpid()}")
         try:
             draft.write_text(text, "utf-8")

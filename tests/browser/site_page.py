@@ -25,7 +25,8 @@ from tests.support.manual_commands import ROOT, commands, run_kubedev
 
 __all__ = ["SECONDS", "Served", "SitePage", "alone", "built", "served"]
 
-NO_OTHER_HOST = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
+INSECURE_HOST = "classroom.test"  # A name for this machine that a browser doesn't treat as localhost.
+NO_OTHER_HOST = f"--host-resolver-rules=MAP {INSECURE_HOST} 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
 NODE = Path(playwright.__file__).parent / "driver" / "node"  # A fresh machine may have no other Node.js.
 SECONDS = 240_000  # Milliseconds. A page has to load Python on a busy machine.
 

@@ -3,6 +3,7 @@
 The articles and the browser-only version are tested in one file, because they share one slow build.
 """
 
+import json
 import re
 import subprocess
 import sys
@@ -25,8 +26,8 @@ from tests.browser.cards import (
     wait_for_widgets,
 )
 from tests.browser.jupyterlab import SHOWN
-from tests.browser.panel import CellPage
-from tests.browser.site_page import SECONDS, Served, SitePage, alone, built, served
+from tests.browser.panel import EXECUTE, CellPage
+from tests.browser.site_page import INSECURE_HOST, SECONDS, Served, SitePage, alone, built, served
 from tests.browser.slide_deck import record_once
 from tests.notebooks.labs import (
     LABS,
@@ -357,6 +358,101 @@ def test_kubectl_applies_the_readers_own_manifest(site: SitePage) -> None:
     site.run_code("%load_ext kubedev\nfrom kubedev import Cluster\ncluster = Cluster(nodes=1)")
     assert site.run_code(OWN_MANIFEST) == ["pod/mine created"]
     assert site.run_code("%kubectl get pods")[1].split()[:3] == ["mine", "1/1", "Running"]
+
+
+def test_a_shell_command_for_kubectl_points_to_the_magic(site: SitePage) -> None:
+    site.run_code("%load_ext kubedev\n%block_real_kubectl")
+    for command in (
+        "!kubectl get pods",
+        "pods = !kubectl get pods",
+        "!KUBEDEV_REAL_KUBECTL=1 kubectl get pods",
+    ):
+        assert "%kubectl" in " ".join(site.run_code(command))
+    assert "%kubectl" not in " ".join(site.run_code("!ls"))
+
+
+RUN_ACTIVE_CELL = """async (source) => {
+  const { content } = window.jupyterapp.shell.currentWidget, cell = content.activeCell;
+  cell.model.sharedModel.setSource(source);
+  await window.jupyterapp.commands.execute("notebook:run-cell");
+  content.activeCellIndex = content.widgets.indexOf(cell) + 1;
+  return content.activeCell.model.sharedModel.getSource();
+}"""
+
+
+def test_lab_02_is_repaired_with_kubectl_edit(site: SitePage) -> None:
+    lab = LABS[2]
+    site.open(lab.name)
+    site.run_all()
+    assert not check_passed(site.outputs()["broken-check"])
+    site.run_code("%kubectl config use-context broken")
+    CellPage(site.page, lab).run("broken-fix")
+    for command, wrong, right in (
+        ("-n kube-system edit ds nvidia-device-plugin", "/data/kubelet/", "/var/lib/kubelet/"),
+        ("edit deployment trainer", "nvidia.com/GPU", "nvidia.com/gpu"),
+    ):
+        site.page.evaluate("window.jupyterapp.commands.execute('notebook:insert-cell-below')")
+        added = site.page.evaluate(RUN_ACTIVE_CELL, f"%kubectl {command}")
+        assert added.startswith("%%kubectl")
+        assert wrong in added
+        site.page.evaluate(RUN_ACTIVE_CELL, added.replace(wrong, right))
+        site.page.evaluate("window.jupyterapp.commands.execute('notebook:move-cursor-up')")
+    site.page.evaluate(EXECUTE, "broken-check")
+    assert check_passed(site.outputs()["broken-check"])
+
+
+RUN_IN_TWO_KERNELS = """async (steps) => {
+  const { serviceManager, shell } = window.jupyterapp;
+  const first = shell.currentWidget.sessionContext.session.kernel;
+  const second = await serviceManager.kernels.startNew({ name: first.name });
+  const statuses = [];
+  for (const code of steps) {
+    const replies = await Promise.all([first, second].map((kernel) => kernel.requestExecute({ code }).done));
+    statuses.push(...replies.map(({ content }) => content.evalue ?? content.status));
+  }
+  await second.shutdown();
+  return statuses;
+}"""
+SAVE_IN_A_LOOP = """for number in range(150):
+    progress_file.save_answer("90:ask:loop", {"answer": "x" * (number % 7 * 40)})  # It grows and shrinks."""
+
+
+def test_two_kernels_that_save_at_once_keep_the_earlier_results(site: SitePage) -> None:
+    setup = "import json\nfrom kubedev.lab import progress_file"
+    site.run_code(f"{setup}\nprogress_file.save_check('90:earlier-check', True)")
+    assert site.page.evaluate(RUN_IN_TWO_KERNELS, [setup, SAVE_IN_A_LOOP]) == ["ok"] * 4
+    saved = json.loads("\n".join(site.run_code("print(progress_file.FILE.read_text('utf-8'))")))
+    assert saved["progress"]["90:earlier-check"] is True
+    assert saved["90:ask:loop"] == {"answer": "x" * (149 % 7 * 40)}
+
+
+def test_reading_a_file_does_not_write_it(site: SitePage) -> None:
+    before = site.page.evaluate(WRITTEN, LABS[1].name)
+    assert site.run_code(
+        f"import kubedev.console\nprint(kubedev.console.read_file('{LABS[1].name}')[0])"
+    ) == ["{"]
+    assert site.page.evaluate(WRITTEN, LABS[1].name) == before
+
+
+def warnings_about_saving(site: SitePage) -> list[bool]:
+    """Run a lab's first cell twice and then its last, and return whether each warns that answers aren't saved."""
+    cells = CellPage(site.page, LABS[0])
+    first, *_, last = cells.sources
+    cells.run(first)
+    cells.run(first)
+    expect(cells.run(last).locator("[data-download]")).to_be_attached()
+    return [ui_text("site.not-saved") in cells.output(cell).text_content() for cell in (first, last)]
+
+
+def test_only_a_page_that_cannot_save_answers_says_so(
+    site: SitePage, offline: Browser, server: Served
+) -> None:
+    site.open(LABS[0].name)
+    assert warnings_about_saving(site) == [False, False]
+    with offline.new_context() as context:
+        insecure = SitePage(context.new_page(), server.base.replace("127.0.0.1", INSECURE_HOST))
+        insecure.start()
+        assert warnings_about_saving(insecure) == [True, True]
 
 
 def test_linked_source_files_are_part_of_the_site(site: SitePage) -> None:

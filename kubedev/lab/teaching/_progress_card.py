@@ -15,6 +15,7 @@ from kubedev.views.drawing.card import heading_html
 from kubedev.views.drawing.markup import inline_html
 from kubedev.views.lesson._course_map import MapLab, Stage, draw_course
 from kubedev.views.lesson.page import lesson_card
+from kubedev.views.texts import ui_text
 
 if TYPE_CHECKING:
     from kubedev.views.lesson.widget import CardWidget
@@ -150,6 +151,8 @@ class ProgressCard:
             if live
             else '<div class="kdl-note">To download your results, run this cell in a notebook.</div>'
         )
+        if progress_file.is_lost_on_reload():
+            hand_in += f'<div class="kdl-error">{escape(ui_text("site.not-saved"))}</div>'
         title, caption = self._heading()
         return lesson_card(
             "progress",

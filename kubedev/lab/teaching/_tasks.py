@@ -124,7 +124,7 @@ def read_course(folder: Path) -> list[LabTasks]:
     """Return the course's labs in order. A notebook in `folder` takes the place of the built-in one with its number."""
     shipped = progress_file.SHIPPED_LABS
     built_in = sorted((shipped if shipped.is_dir() else shipped.parents[1] / "labs").glob(_PATTERN))
-    # JupyterLite rewrites every file that we read, after which the student couldn't save that notebook.
+    # In JupyterLite, reading each of the student's notebooks would take a slow request to the browser.
     own = [] if sys.platform == "emscripten" else sorted(folder.glob(_PATTERN))
     names = {path.name for path in built_in}
     labs: dict[str, LabTasks] = {}

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from kubedev.lab.progress_file import FILE, PROGRESS_KEY
+from kubedev.lab.progress_file import FILE, PROGRESS_KEY, load_answer, save_answer
 from kubedev.lab.teaching._tasks import read_course
 from kubedev.tools import progress
 from kubedev.tools._results.files import read_students
@@ -325,3 +325,16 @@ def test_without_answers_a_student_copy_is_named(name, tmp_path, monkeypatch, ca
     assert "unrelated" not in printed
     assert progress.main(["unrelated"]) == 1
     assert name not in capsys.readouterr().out
+
+
+def test_a_file_that_the_browser_only_version_padded_is_read(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    longer = results("Zoë", {QUESTION: True}, **{QUESTION: {"answer": "x" * 500}})
+    FILE.write_text(json.dumps(json.loads(longer), ensure_ascii=False), "utf-8")
+    size = FILE.stat().st_size
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "platform", "emscripten")
+        save_answer(QUESTION, {"answer": WRONG})
+    assert (FILE.stat().st_size, load_answer(QUESTION)) == (size, {"answer": WRONG})
+    assert progress.main([str(FILE)]) == 0
+    assert "Zoë" in capsys.readouterr().out

@@ -231,6 +231,8 @@ def test_a_student_site_has_no_solutions_or_notes(tmp_path: Path, monkeypatch) -
         ("```\nRun the cell.\n```", "```\nRun the cell.\n```"),
         ("Read it. Then look in the cells below.", "Read it. In the notebook, look in the cells below."),
         ("Kubernetes can't run it.", "Kubernetes can't run it."),
+        ("It fits. Click d2 at the bottom.", "It fits. In the notebook, click d2 at the bottom."),
+        ("Then set up a conflict. Select d4.", "In the notebook, set up a conflict. Select d4."),
     ],
 )
 def test_an_article_does_not_ask_its_reader_to_run_a_cell(text: str, expected: str) -> None:

@@ -27,7 +27,8 @@ _REWRITES = (
 # The first sentence of a paragraph that asks for something that only a running notebook can do, and the rest.
 _NEEDS_NOTEBOOK = (
     r"(?:^|(?<=[.?!] ))(?=[A-Z][a-z]* )(?!In |It |Kubernetes|Python|Linux|Jupyter)"
-    rf"(?=(?:Edit|Replace) |Click(?:ing)? (?:a GPU|d\d+ to make)|{_REST}(?:\bcells?\b|More options))"
+    r"(?=(?:Edit|Replace) |Click(?:ing)? (?:a GPU|d\d+ (?:to make|at the bottom))|Then set up a conflict"
+    rf"|{_REST}(?:\bcells?\b|More options))"
     r"(?:(?:Then|Now|Next|So|But|And),? (?=\w))?(?P<first>\w)(?P<rest>.*)"
 )
 
