@@ -11,11 +11,12 @@ import sys
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
+from uuid import uuid4
 
 import nbformat
 
 from kubedev.api._words import format_count
-from kubedev.console import escape_control_chars, read_bytes, read_file
+from kubedev.console import describe_error, escape_control_chars, read_bytes, read_file
 from kubedev.lab.teaching.lesson import STUDENT_MARKER
 from kubedev.tools.notebooks import (
     BadNotebookError,
@@ -50,6 +51,8 @@ INSTRUCTOR_ONLY_PATTERNS = ("answers", "teaching.md", ".*", "tiny_cluster*.py", 
 """Patterns for the files and folders that a student copy leaves out. Labs 20 and 14 save solutions in the last two."""
 FINGERPRINTS_FILE = ".kubedev-copies.json"
 """The file that records the fingerprint of each file at the time it was copied."""
+_ID_FILE = ".kubedev-author"
+"""The file with the work folder's random ID. A student copy that has this folder's edits has the ID in its marker."""
 RELEASED_FINGERPRINTS_FILE = Path(__file__).parents[1] / "compat" / "released_labs.json"
 """The fingerprints of the lab files in earlier releases of kubedev.
 
@@ -93,31 +96,59 @@ def prepare_student_copy(folder: Path, *, mine: bool = False) -> Path:
     """Create or update a student copy. It has no instructor notes, and its exercises don't reveal solutions.
 
     The copy has the original labs. With `mine=True`, it has the labs in your work folder, including your edits.
+    If someone else made the copy with `mine=True`, it only gets its missing files, so that it keeps their edits.
     """
     folder = folder.resolve()
     if folder.is_relative_to(packaged_labs_dir()) or (mine and folder.is_relative_to(work_folder())):
         raise OSError(ui_text("lab.student-in-source", folder=folder))
+    author = _read_id(folder / STUDENT_MARKER)
+    is_handout = author not in (b"", _read_id(work_folder() / _ID_FILE))
     with temp_folder() as temp_dir:
         without_notes = Path(temp_dir) / "labs"
         ignore = shutil.ignore_patterns(*INSTRUCTOR_ONLY_PATTERNS, "__pycache__")
         shutil.copytree(packaged_labs_dir(), without_notes, ignore=ignore)
         if mine and is_installed() and work_folder().is_dir():
             shutil.copytree(work_folder(), without_notes, ignore=ignore, dirs_exist_ok=True)
-        _prepare_notebooks(without_notes, mine=mine)
+        edited = _prepare_notebooks(without_notes, mine=mine)
+        if is_handout:
+            _warn("lab.handout", folder=folder)
+            edited = [name for name in edited if mine and not (folder / name).exists()]
+        if edited:
+            _warn("lab.edits-copied" if mine else "lab.edits-left-out", names=", ".join(sorted(edited)))
         if (course_page := without_notes / "README.md").exists():
             course_page.write_text(_without_badges(read_file(course_page)), "utf-8", newline="\n")
         for module in sorted(without_notes.rglob("*.py")):
             if b"Lesson(" in read_bytes(module):
                 _warn("lab.module-copied", name=module.relative_to(without_notes))
-        update = update_copy(without_notes, folder)
-    if not (folder / STUDENT_MARKER).exists():
-        (folder / STUDENT_MARKER).touch()
+        update = update_copy(without_notes, folder, upgrade=not is_handout)
+    if not is_handout:
+        new_author = _own_id() if mine else b""
+        if new_author != author or not (folder / STUDENT_MARKER).exists():
+            (folder / STUDENT_MARKER).write_bytes(new_author)
     _print_update(update, folder)
     return folder
 
 
-def _prepare_notebooks(copy: Path, *, mine: bool) -> None:
-    """Remove the notes and outputs from the labs in a student copy, and say which of them the instructor has edited."""
+def _read_id(file: Path) -> bytes:
+    try:
+        return read_bytes(file).strip()
+    except OSError:
+        return b""
+
+
+def _own_id() -> bytes:
+    """Return the work folder's ID, and create it if necessary. The result is empty if it can't be saved."""
+    file = work_folder() / _ID_FILE
+    if work_folder().is_dir() and not _read_id(file):
+        try:
+            file.write_text(uuid4().hex, "utf-8")
+        except OSError as error:
+            _warn("lab.no-id", problem=describe_error(error))
+    return _read_id(file)
+
+
+def _prepare_notebooks(copy: Path, *, mine: bool) -> list[str]:
+    """Remove the notes and outputs from the labs in a student copy. Return the names of those that the user edited."""
     edited = [lab.name for lab in all_notebooks(work_folder()) if not (copy / lab.name).exists()]
     for notebook in all_notebooks(copy):
         text = original(packaged_labs_dir() / notebook.name)
@@ -134,8 +165,7 @@ def _prepare_notebooks(copy: Path, *, mine: bool) -> None:
         _warn("lab.no-original", name=notebook.name)
         with suppress(BadNotebookError):
             _write_for_students(read_notebook(notebook), notebook)
-    if edited:
-        _warn("lab.edits-copied" if mine else "lab.edits-left-out", names=", ".join(sorted(edited)))
+    return edited
 
 
 def _write_for_students(document: nbformat.NotebookNode, path: Path) -> None:

@@ -94,6 +94,7 @@ def all_notebooks(folder: Path) -> list[Path]:
 def find(lab: str, folder: Path) -> Path:
     """Return the notebook for `lab`, which is a path, or the number or name of a lab in `folder`.
 
+    If several notebooks match, prefer the course's own lab to a copy of it, and then the shortest name.
     Raises UnknownLabError if nothing matches.
     """
     path = Path(lab)
@@ -101,10 +102,12 @@ def find(lab: str, folder: Path) -> Path:
     if path.suffix == ".ipynb" and os.path.lexists(path):
         return Path(os.path.realpath(path))
     wanted = f"{int(lab):02d}" if lab.isdecimal() else path.name.removesuffix(".ipynb")
-    for notebook in all_notebooks(folder):
-        if wanted in (*notebook.stem.split("-", 1), notebook.stem):
-            return notebook
-    raise _unknown_lab_error(lab, folder)
+    matches = [one for one in all_notebooks(folder) if wanted in (*one.stem.split("-", 1), one.stem)]
+    if not matches:
+        raise _unknown_lab_error(lab, folder)
+    if len(matches) > 1:
+        matches.sort(key=lambda one: (original(packaged_labs_dir() / one.name) is None, len(one.name)))
+    return matches[0]
 
 
 def require_file(notebook: Path, lab: str, folder: Path) -> Path:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from kubedev.console import Parser, describe_error, read_file
+from kubedev.console import Parser, describe_error, escape_control_chars, read_file
 from kubedev.lab.progress_file import FILE, PROGRESS_KEY
 from kubedev.tools.lab_copies import prepare_work_folder
 from kubedev.tools.notebooks import UnknownLabError, all_notebooks, atomic_write, find, original
@@ -25,15 +25,20 @@ def main(argv: Sequence[str] | None = None) -> int:
         folder = prepare_work_folder(upgrade=False)
         notebooks = [find(lab, folder) for lab in options.labs] or all_notebooks(folder)
         texts = {notebook: original(notebook) for notebook in notebooks}
-        if unavailable := [notebook.name for notebook, text in texts.items() if text is None]:
+        unavailable = [notebook.name for notebook, text in texts.items() if text is None]
+        notebooks = [notebook for notebook, text in texts.items() if text is not None]
+        if unavailable and (options.labs or not notebooks):
             parser.error(ui_text("reset.unknown", names=", ".join(unavailable)))
+        others = sorted(one.name for one in folder.glob("[!.]*.ipynb") if one not in notebooks)
+        if others and not options.labs:
+            print(escape_control_chars(ui_text("reset.left-alone", names=", ".join(others))))
         names = ", ".join(notebook.stem for notebook in notebooks)
         if not (options.yes or _confirm(ui_text("reset.ask", names=names, folder=folder))):
             print(ui_text("reset.kept"))
             return 1
-        for notebook, text in texts.items():
+        for notebook in notebooks:
             with atomic_write(notebook) as temp_file:
-                temp_file.write_text(text or "", "utf-8")
+                temp_file.write_text(texts[notebook] or "", "utf-8")
         prepare_work_folder(upgrade=False)  # Record that the restored notebooks are up to date.
         delete_answers(folder / FILE, [notebook.name[:2] for notebook in notebooks])
     except (UnknownLabError, OSError) as error:

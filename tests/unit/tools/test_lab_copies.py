@@ -9,6 +9,7 @@ import sys
 import nbformat
 import pytest
 
+from kubedev.lab.progress_file import FILE
 from kubedev.lab.teaching.lesson import STUDENT_MARKER
 from kubedev.tools import lab_copies, notebooks, reset
 from kubedev.tools.course_outline import course
@@ -337,3 +338,101 @@ def test_a_student_copy_cannot_replace_the_original_labs(packaged):
         prepare_student_copy(packaged)
     assert sources(packaged / FIRST) == ["v1", "note"]
     assert not (packaged / STUDENT_MARKER).exists()
+
+
+@pytest.fixture
+def handout(packaged, tmp_path):
+    """A student copy with an instructor's edit. The current folder is the instructor's."""
+    edit(prepare_work_folder() / FIRST)
+    return prepare_student_copy(tmp_path / "class", mine=True)
+
+
+@pytest.mark.parametrize("mine", [False, True])
+def test_a_handout_keeps_the_instructors_edits_and_gets_its_missing_files(
+    packaged, handout, tmp_path, monkeypatch, capsys, mine
+):
+    before = {file: file.read_bytes() for file in (handout / FIRST, handout / STUDENT_MARKER)}
+    (tmp_path / "student").mkdir()
+    monkeypatch.chdir(tmp_path / "student")
+    release(packaged, "v2")
+    edit(prepare_work_folder() / FIRST)
+    prepare_student_copy(tmp_path / "another", mine=True)  # The student has an ID too.
+    (handout / SECOND).unlink()
+    capsys.readouterr()
+    prepare_student_copy(handout, mine=mine)
+    assert {file: file.read_bytes() for file in before} == before
+    assert sources(handout / SECOND) == ["v2"]
+    note = capsys.readouterr().err
+    assert (str(handout) in note, FIRST in note) == (True, False)
+
+
+def test_the_instructor_can_refresh_a_handout_and_take_the_edits_out(
+    packaged, handout, tmp_path, monkeypatch
+):
+    edit(prepare_work_folder() / FIRST)
+    assert sources(prepare_student_copy(handout, mine=True) / FIRST) == ["v1 # mine # mine"]
+    assert sources(prepare_student_copy(handout) / FIRST) == ["v1"]
+    monkeypatch.chdir(handout)
+    release(packaged, "v2")
+    assert sources(prepare_student_copy(handout) / FIRST) == ["v2"], "without edits, anyone can upgrade it"
+
+
+def test_a_handout_from_an_earlier_release_is_still_upgraded(packaged, handout, monkeypatch):
+    (handout / STUDENT_MARKER).write_bytes(b"")
+    monkeypatch.chdir(handout)
+    release(packaged, "v2")
+    assert sources(prepare_student_copy(handout) / FIRST) == ["v2"]
+
+
+@needs_git
+def test_the_instructors_id_is_neither_committed_nor_handed_out(download, tmp_path):
+    shutil.copy(ROOT / ".gitignore", download.parent)
+    git_add(download.parent, ".")
+    folder = prepare_student_copy(tmp_path / "class", mine=True)
+    (file,) = download.glob(".*")
+    assert file.read_bytes() == (folder / STUDENT_MARKER).read_bytes() != b""
+    assert not (folder / file.name).exists()
+    assert subprocess.run(["git", "-C", download, "check-ignore", "-q", file.name]).returncode == 0
+
+
+def test_a_handout_is_made_with_a_warning_if_the_id_cannot_be_saved(packaged, tmp_path, capsys):
+    edit(prepare_work_folder() / FIRST)
+    (prepare_work_folder() / lab_copies._ID_FILE).mkdir()
+    assert sources(prepare_student_copy(tmp_path / "class", mine=True) / FIRST) == ["v1 # mine"]
+    assert lab_copies._ID_FILE in capsys.readouterr().err
+
+
+@pytest.fixture(params=["packaged", "download"])
+def beside_copies(request):
+    """A work folder with an edited lab, copies of that lab, and a lab of the reader's own."""
+    request.getfixturevalue(request.param)
+    folder = prepare_work_folder()
+    edit(folder / FIRST)
+    for name in (FIRST.replace(".ipynb", "-Copy1.ipynb"), "00-a.ipynb", f"my-{FIRST}", "90-own.ipynb"):
+        shutil.copyfile(folder / FIRST, folder / name)
+    return folder
+
+
+def test_reset_restores_the_courses_labs_and_names_the_other_notebooks(beside_copies, capsys):
+    others = {
+        one: one.read_bytes() for one in beside_copies.glob("*.ipynb") if one.name not in (FIRST, SECOND)
+    }
+    (beside_copies / FILE).write_text('{"progress": {"00:ask:a": true, "90:ask:a": true}}', "utf-8")
+    with pytest.raises(SystemExit, match="2"):
+        reset.main(["00", "90", "--yes"])
+    assert sources(beside_copies / FIRST)[0] == "v1 # mine"
+    capsys.readouterr()
+    assert reset.main(["--yes"]) == 0
+    assert sources(beside_copies / FIRST)[0] == "v1"
+    assert {one: one.read_bytes() for one in others} == others
+    assert json.loads((beside_copies / FILE).read_text("utf-8")) == {"progress": {"90:ask:a": True}}
+    printed = capsys.readouterr().out
+    assert [one.name for one in others if one.name not in printed] == []
+
+
+def test_a_number_means_the_courses_lab_and_otherwise_the_shortest_name(beside_copies, tmp_path):
+    student = prepare_student_copy(tmp_path / "class", mine=True)
+    for folder in (beside_copies, student):
+        shutil.copyfile(folder / "90-own.ipynb", folder / "90-own-Copy1.ipynb")
+        found = [notebooks.find(lab, folder).name for lab in ("00", "0", "90", "00-a", "own-Copy1")]
+        assert found == [FIRST, FIRST, "90-own.ipynb", "00-a.ipynb", "90-own-Copy1.ipynb"]
