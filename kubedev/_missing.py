@@ -10,6 +10,7 @@ _PACKAGES = {
     "grpc": "grpcio protobuf watchfiles",
     "pptx": "python-pptx",
     "yaml": "PyYAML",
+    "zmq": "pyzmq",
 }
 """What pip calls a library, if that isn't the name of its module."""
 
