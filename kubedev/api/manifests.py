@@ -34,6 +34,7 @@ from kubedev.api.parsing.reader import objects_in, read_documents
 from kubedev.api.parsing.yaml_reader import Document, YAMLError, line_of
 from kubedev.api.switches import CLAIMS_GATE
 from kubedev.api.types.cluster_objects import Workload
+from kubedev.api.types.workloads import pod_level_problems
 
 __all__ = ["CONFIGURATIONS", "Loader", "ManifestError", "Manifests", "Object", "Reader", "Skipped", "load"]
 
@@ -328,6 +329,7 @@ class Loader:
             objects: list[Object] = [*read_custom_workload(values, self._dra_enabled, self._gates)]
         else:
             objects = decode_object(values, object_type, self._dra_enabled, self._gates, resume=self._what_if)
+            self._check_pod_level_resources(Workload.parse(values), where)
         for setting in unmodeled_placement(values):
             self._remarks.doubt(f"{subject} uses {setting}, which kubedev doesn't model.")
         if is_suspended(values) and self._what_if:
@@ -338,6 +340,15 @@ class Loader:
         elif values["kind"] != "DaemonSet" and self._what_if and not any(isinstance(o, Pod) for o in objects):
             self._remarks.note(f"{subject} has no replicas, so it creates no pods.")
         return objects
+
+    def _check_pod_level_resources(self, workload: Workload, where: str) -> None:
+        """Reject invalid pod-level resources in a prediction. Otherwise, add a note, so that old programs still run."""
+        if problems := tuple(pod_level_problems(workload, self._gates)):
+            error = InvalidObjectError(f'The {workload.kind} "{workload.name}" is invalid:', problems)
+            if self._what_if:
+                raise error
+            reason = _list_problems(error, lambda _field: 0)
+            self._remarks.note(f"{where}: kubedev accepts this, but an API server would reject it. {reason}")
 
     def _store(self, source: str, key: Key, objects: list[Object]) -> None:
         if key in self._loaded:

@@ -13,7 +13,7 @@ from typing import Any
 from kubedev.api.field_reader import FieldError, Fields, expected
 from kubedev.api.immutable import replace
 from kubedev.api.objects import DEFAULT_NAMESPACE, OwnerReference, Pod
-from kubedev.api.parsing.workload_fields import unknown_workload_fields
+from kubedev.api.parsing.workload_fields import unknown_outer_fields, unknown_workload_fields
 
 __all__ = [
     "JOBSET",
@@ -59,8 +59,14 @@ class PodGroup:
             "labels": {**template_metadata.text_map("labels"), **self.labels},
             "annotations": template_metadata.text_map("annotations"),
         }
+        manifest = {**self.template.values, "metadata": pod_metadata}
+        if claims := _claim_names(owner):  # Add their volumes without a source, so that mounts are valid.
+            spec = self.template.child("spec")
+            listed = {volume.text("name") for volume in spec.children("volumes")}
+            added = [{"name": name} for name in claims if name not in listed]
+            manifest["spec"] = {**spec.values, "volumes": [*spec.items("volumes"), *added]}
         try:
-            pod = Pod.parse({**self.template.values, "metadata": pod_metadata})
+            pod = Pod.parse(manifest)
         except FieldError as error:
             raise FieldError(self.template.path_of(error.field), error.problem) from None
         reference = OwnerReference(owner.text("kind"), metadata.text("name"), controller=True)
@@ -204,4 +210,29 @@ def unmodeled_placement(values: Mapping[str, Any]) -> Iterator[str]:
             yield f"a batch scheduler (the label {label})"
     if spec.has("elasticPolicy"):
         yield "a number of workers that can change (elasticPolicy)"
-    yield from (f"the unknown field {path}" for path in unknown_workload_fields(fields.text("kind"), spec))
+    if spec.child("leaderWorkerTemplate").values.get("volumeClaimTemplates"):
+        yield "claims from volumeClaimTemplates"
+    if fields.text("kind") == "JobSet" and spec.values.get("volumeClaimPolicies"):
+        yield "claims from volumeClaimPolicies"
+    yield from (f"the unknown field {path}" for path in _unknown_fields(fields))
+
+
+def _claim_names(workload: Fields) -> list[str]:
+    """Return the names of the volumes that a LeaderWorkerSet's or a JobSet's operator adds for its claim templates."""
+    spec = workload.child("spec")
+    claims = spec.child("leaderWorkerTemplate").children("volumeClaimTemplates")
+    if workload.text("kind") == "JobSet":
+        claims = [
+            one for policy in spec.children("volumeClaimPolicies") for one in policy.children("templates")
+        ]
+    return sorted({claim.child("metadata").text("name") for claim in claims} - {""})
+
+
+def _unknown_fields(workload: Fields) -> Iterator[str]:
+    kind, spec = workload.text("kind"), workload.child("spec")
+    if expand := EXPANDERS.get((workload.text("apiVersion").partition("/")[0], kind)):
+        templates = [group.template for group in expand("", spec)]
+    else:
+        templates = [spec.child("template"), spec.child("jobTemplate").child("spec").child("template")]
+    yield from unknown_workload_fields(kind, spec)
+    yield from unknown_outer_fields(workload, templates)

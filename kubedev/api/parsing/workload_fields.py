@@ -1,4 +1,4 @@
-"""Find unknown fields in a workload's spec, so that a typo such as `replica:` isn't silently ignored.
+"""Find unknown fields in a workload, so that a typo such as `replica:` isn't silently ignored.
 
 The pod template itself is checked by `unknown_fields`.
 
@@ -6,8 +6,10 @@ Custom resources, such as a RayCluster or a PyTorchJob, often gain fields in new
 fields as typos, we check only the parts of a custom resource that hold a replica count.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 
+from kubedev.api._schema import FIELD_NAMES
+from kubedev.api.defaults import is_from_api_server
 from kubedev.api.field_reader import Fields
 
 __all__ = ["unknown_workload_fields"]
@@ -31,7 +33,10 @@ SPECS = {
     "LeaderWorkerSet": "replicas leaderWorkerTemplate rolloutStrategy startupPolicy networkConfig",
 }
 REPLICATED_JOB = "name groupName template replicas dependsOn"
-LEADER_AND_WORKERS = "leaderTemplate workerTemplate size restartPolicy subGroupPolicy"
+LEADER_AND_WORKERS = (
+    "leaderTemplate workerTemplate size restartPolicy subGroupPolicy volumeClaimTemplates "
+    "persistentVolumeClaimRetentionPolicy"
+)
 KUBEFLOW_ROLE = "template replicas restartPolicy"
 RAY_WORKERS = (
     "template groupName replicas minReplicas maxReplicas numOfHosts suspend rayStartParams scaleStrategy "
@@ -43,6 +48,30 @@ def unknown_workload_fields(kind: str, spec: Fields) -> Iterator[str]:
     """Yield the path of each field in a workload's spec that kubedev doesn't know."""
     for part, known in _parts(kind, spec):
         yield from (part.path_of(str(key)) for key in part.values if key not in known.split())
+
+
+def unknown_outer_fields(workload: Fields, templates: Iterable[Fields]) -> Iterator[str]:
+    """Yield the path of each unknown field at the top level, in a selector or jobTemplate, or in any metadata.
+
+    `templates` are the workload's pod templates.
+    """
+    spec = workload.child("spec")
+    job = spec.child("jobTemplate")
+    parts = [(workload, "Deployment"), (job, "JobTemplate")]  # Every kind has the same top level.
+    parts += [(_mapping(owner, "metadata"), "ObjectMeta") for owner in (workload, job, *templates)]
+    if workload.text("kind") != "ReplicationController":  # Its selector is a plain map of labels.
+        parts += [(_mapping(owner, "selector"), "LabelSelector") for owner in (spec, job.child("spec"))]
+    is_printed = is_from_api_server(workload.values)
+    for part, type_name in parts:
+        for key in (key for key in part.values if key not in FIELD_NAMES[type_name]):
+            # What kubectl printed may have fields from a newer version, so only name one that belongs elsewhere.
+            if not is_printed or any(key in names for names in FIELD_NAMES.values()):
+                yield part.path_of(str(key))
+
+
+def _mapping(owner: Fields, key: str) -> Fields:
+    """Like `owner.child(key)`, but a value of the wrong type counts as empty."""
+    return owner.child(key) if isinstance(owner.values.get(key), Mapping) else Fields.of(None)
 
 
 def _parts(kind: str, spec: Fields) -> Iterator[tuple[Fields, str]]:

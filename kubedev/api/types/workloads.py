@@ -89,6 +89,14 @@ def validate_workload(
     return tuple(problems)
 
 
+def pod_level_problems(workload: Workload, gates: Collection[str]) -> Problems:
+    """Yield the problems with the template's pod-level resources, which `validate_workload` leaves out."""
+    pod = default_pod(without_claims(pod_from_template(workload, 0)), gates)
+    for problem in validate_pod(pod):
+        if problem.field.startswith("spec.resources"):
+            yield replace(problem, field=f"{template_path(workload)}.{problem.field}")
+
+
 def pod_count_problems(workload: Workload) -> Problems:
     """Yield a problem if `replicas`, `parallelism` or `completions` is negative."""
     spec = workload_spec(workload)

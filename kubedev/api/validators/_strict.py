@@ -7,11 +7,9 @@ Go: `pkg/apis/core/validation/validation.go`, and the same file for `apps`, `bat
 
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import replace
 
 from kubedev.api import names
 from kubedev.api._schema import FIELD_NAMES, SCHEMA, walk
-from kubedev.api.defaults import default_pod, without_claims
 from kubedev.api.field_errors import (
     Problem,
     Problems,
@@ -31,8 +29,14 @@ from kubedev.api.parsing.unknown_fields import unknown_fields
 from kubedev.api.selectors import LabelSelector
 from kubedev.api.types._workload_settings import CONTROLLED_KINDS, settings_of, settings_problems
 from kubedev.api.types.cluster_objects import Workload
-from kubedev.api.types.workloads import KINDS_WITH_SELECTOR, pod_from_template, template_path, workload_spec
-from kubedev.api.validators.pods_and_nodes import MAX_PORT, QUOTA_RESOURCES, validate_pod
+from kubedev.api.types.workloads import (
+    KINDS_WITH_SELECTOR,
+    pod_from_template,
+    pod_level_problems,
+    template_path,
+    workload_spec,
+)
+from kubedev.api.validators.pods_and_nodes import MAX_PORT, QUOTA_RESOURCES
 from kubedev.api.validators.scheduling import label_selector_problems
 
 NAME_FORMATS = {"label": names.dns_label_problems, "subdomain": names.dns_subdomain_problems}
@@ -118,10 +122,8 @@ def _label_problems(fields: Fields, part: str) -> Problems:
 
 def _workload_problems(workload: Workload, gates: Collection[str]) -> Problems:
     spec, path, kind = workload_spec(workload), template_path(workload), workload.kind
-    pod = default_pod(without_claims(pod_from_template(workload, 0)), gates)
-    for problem in validate_pod(pod):  # The lenient checks leave out the features of newer versions.
-        if problem.field.startswith("spec.resources"):
-            yield replace(problem, field=f"{path}.{problem.field}")
+    pod = pod_from_template(workload, 0)
+    yield from pod_level_problems(workload, gates)
     claims = [claim.child("metadata").text("name") for claim in spec.children("volumeClaimTemplates")]
     yield from _mount_problems(spec.child("template").child("spec"), claims)
     if kind in CONTROLLED_KINDS:
