@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import islice
 
+from kubedev.api.names import is_extended_resource_name
 from kubedev.api.objects import Pod
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.scheduler.event_handlers import FINISHED_PHASES
@@ -76,7 +77,10 @@ def _describe_overcommitted_nodes(dump: Dump, pods: Sequence[Pod]) -> Iterator[s
     """Name the workload's nodes whose pods hold more of its devices than the node has allocatable."""
     names = {pod.node_name for pod in pods if pod.phase != "Succeeded"}
     resources = {
-        name for pod in pods for name in compute_pod_resource_request(pod).scalar_resources if "/" in name
+        name
+        for pod in pods
+        for name in compute_pod_resource_request(pod).scalar_resources
+        if is_extended_resource_name(name)
     }
     # If no node lists a resource, a scheduler extender or a DRA driver may provide it.
     resources &= {name for node in dump.nodes for name in node.allocatable}

@@ -10,6 +10,8 @@ from kubedev.tools.anonymize import anonymized
 from tests.support.why_world import GPU, dump, node, pod
 from tests.unit.tools.why.reports import mentions
 from tests.unit.tools.why.test_blind_spots import make, stored
+from tests.unit.tools.why.test_device_plugins import asker
+from tests.unit.tools.why.test_device_plugins import node as device_node
 
 TEMPLATE = {"spec": {"containers": [{"name": "main", "image": "app", "resources": {"limits": {GPU: "2"}}}]}}
 QUOTA_ERROR = 'pods "web-1" is forbidden: exceeded quota: zq-gpus'
@@ -235,3 +237,18 @@ def test_only_some_kinds_count_a_terminating_pod_in_their_status(why, kind, is_p
         owned(pod("model-1", "worker"), kind, "model", deletionTimestamp="2026-03-01T02:00:00Z"),
     ]
     assert ("but the input has" in json.dumps(why(objects, f"{kind.lower()}/model")[1])) == is_partial
+
+
+@pytest.mark.parametrize(
+    ("resource", "can_register"),
+    [("kubernetes.io/batch-cpu", False), ("spare.kubernetes.io/memory", False), ("example.com/fpga", True)],
+)
+def test_an_overcommitted_node_is_only_named_if_a_plugin_could_provide_the_resource(
+    why, resource, can_register
+):
+    holders = [
+        owned(asker(resource, "spare", phase="Running") | {"metadata": {"name": name}}, "Job", "tune")
+        for name in ("a", "b")
+    ]
+    _, report = why([device_node("spare", {resource: 1}), *holders], "job/tune")
+    assert (resource in json.dumps(report)) == can_register
