@@ -7,7 +7,7 @@ import pytest
 from kubedev import Cluster
 from kubedev.api.podresources import GetPodResourcesRequest, ListPodResourcesRequest
 from kubedev.kubelet.config import KubeletConfig
-from kubedev.kubelet.config_file import KubeletConfigurationError
+from kubedev.kubelet.config_file import KubeletConfigurationError, load_kubelet_configuration
 from kubedev.kubelet.pod_resources import handle_request
 from kubedev.wire.rpc.podresources_codec import method_of
 from tests.support.builders import pod_document
@@ -281,3 +281,19 @@ spec: {devices: {requests: [{name: gpu, exactly: {deviceClassName: any}}]}}
     (device,) = claim.claim_resources
     assert (claim.claim_name, device.driver_name, device.device_name) == ("one-gpu", "gpu.example.com", "d0")
     assert device.cdi_devices == ("k8s.gpu.example.com/gpu=d0",)
+
+
+@pytest.mark.parametrize(
+    ("version", "value", "is_named"),
+    [("1.34", "true", True), ("1.34", "1", True), ("1.34", "false", False), ("1.33", "true", False)],
+)
+def test_the_gap_in_aligning_cpus_by_cache_is_named_in_1_34(version, value, is_named):
+    """https://github.com/kubernetes/kubernetes/pull/131850"""
+    option = "prefer-align-cpus-by-uncorecache"
+    text = f"{STATIC}cpuManagerPolicyOptions: {{{option}: '{value}'}}\n"
+    text += "featureGates: {CPUManagerPolicyAlphaOptions: true}"
+    for config in (text, load_kubelet_configuration(text).config, None):
+        with Cluster(version=version, config=config, transport="memory") as cluster:
+            if config is None:
+                cluster.apply(text)
+            assert any(option in note for note in cluster.notes) == is_named
