@@ -26,7 +26,7 @@ cluster.apply("one-gpu")""",
     'cluster.allocation("trainer")',
 ]
 # Count the key's commands instead of running them, which would replace the widget.
-_CATCH_RUNS = """() => {
+CATCH_RUNS = """() => {
   const { commands } = window.jupyterapp, execute = commands.execute.bind(commands);
   window.runs = 0;
   commands.execute = (id, given) =>
@@ -41,7 +41,7 @@ def lab(chromium, lab_server):
     lab.open(write_lab(lab_server.folder / "focus", *CELLS))
     lab.run_all()
     wait_for_widgets(lab.page)
-    lab.page.evaluate(_CATCH_RUNS)
+    lab.page.evaluate(CATCH_RUNS)
     yield lab
     context.close()
     lab_server.end_kernels()

@@ -15,6 +15,7 @@ from playwright.sync_api import Browser, expect
 
 from kubedev.tools.slides.command import build_deck
 from kubedev.tools.slides.deck import CHART_MIME, deck_html
+from kubedev.tools.slides.handout import print_pdf
 from kubedev.tools.slides.talk import plan_talk
 from kubedev.tools.slides.talk_html import talk_html
 from kubedev.tools.slides.visuals import Slide
@@ -209,6 +210,32 @@ def test_each_slide_prints_as_one_page_with_its_diagram_at_the_last_step(
     slides.page.emulate_media(media="print")
     slides.page.evaluate("dispatchEvent(new Event('beforeprint'))")
     assert slides.page.evaluate(ON_PAPER) == []
+    slides.page.context.close()
+
+
+def test_every_page_of_a_pdf_is_tagged_and_its_pictures_have_alt_text(tmp_path: Path) -> None:
+    cells = ["from kubedev.course import lab00, lab04\nprint('first')", "lab00.tour()", "lab04.tour()"]
+    pdf = print_pdf(small_deck(tmp_path, *cells)).read_bytes()
+    pages = set(re.findall(rb"(\d+) 0 obj\s*<<\s*/Type /Page\b", pdf))
+    assert len(pages) > 3
+    assert set(re.findall(rb"/Pg (\d+) 0 R", pdf)) == pages
+    assert pdf.count(b"/Alt ") >= pdf.count(b"/S /Figure") >= len(pages) - 2
+
+
+def test_the_other_slides_are_hidden_from_screen_readers_again_after_printing(
+    chromium: Browser, deck: Path
+) -> None:
+    slides = Slides(window(chromium), deck)
+    slides.press("n", "n")
+    hidden = (
+        "[...document.querySelectorAll('section.page')].map((page) => !!page.closest('[aria-hidden=true]'))"
+    )
+    before, number = slides.page.evaluate(hidden), slides.number
+    slides.page.evaluate("dispatchEvent(new Event('beforeprint'))")
+    assert not any(slides.page.evaluate(hidden))
+    slides.page.evaluate("dispatchEvent(new Event('afterprint'))")
+    assert (slides.page.evaluate(hidden), slides.number) == (before, number)
+    assert before.count(False) == 1
     slides.page.context.close()
 
 

@@ -130,7 +130,8 @@ def _draw_memory(rows: list[tuple[str, int, str]], allocatable: int) -> Diagram:
         canvas.text(462, y, f"{amount} GiB", bold=True, anchor="end")
         canvas.rect(18, y + 12, 444, 16, stroke="line", stroke_width=1)
         canvas.rect(18, y + 12, 444 * amount / allocatable, 16, fill=color)
-    return Diagram(canvas, ", ".join(f"{label} {amount} GiB" for label, amount, _ in rows))
+    amounts = ", ".join(f"{label} {amount} GiB" for label, amount, _ in rows)
+    return Diagram(canvas, f"The node has {allocatable} GiB allocatable. {amounts}")
 
 
 @lesson.add_question("memory-in-use")

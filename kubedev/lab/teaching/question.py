@@ -216,8 +216,8 @@ class _Card:
     def _explanation_html(self) -> str:
         parts = []
         for index, choice in enumerate(self.question.choices):
-            praise = "**That's right.** " if choice is self.question.correct else ""
-            parts.append(self._show_when(index, block_html(praise + choice.feedback)))
+            verdict = "**That's right.** " if choice is self.question.correct else "**Not quite right.** "
+            parts.append(self._show_when(index, block_html(verdict + choice.feedback)))
         parts.append(self._show_when("after", block_html(self.question.explanation)))
         return f'<div class="kdl-explanation" aria-live="polite">{"".join(parts)}</div>'
 

@@ -22,6 +22,7 @@ _UNTRUSTED = '<p class="kdl-untrusted"><i>Run the notebook again to see this out
 _DARK_CHARTS = (
     ":is([data-jp-theme-light=false],.vscode-dark) .js-plotly-plot"
     "{filter:invert(1) hue-rotate(180deg);mix-blend-mode:screen}"
+    "@media (forced-colors:active){.js-plotly-plot{mix-blend-mode:normal!important}}"
 )
 
 

@@ -2,7 +2,7 @@
 const hasModifier = event.shiftKey || event.ctrlKey || event.metaKey || event.altKey;
 const keyDirection = hasModifier ? 0 : { ArrowLeft: -1, ArrowRight: 1 }[event.key];
 const move = event.type === "click" ? Number(event.target.closest("[data-move]")?.dataset.move) : keyDirection;
-if (!move) return;
+if (!move || event.target.matches(".kdl-drawing, pre")) return; // these only get the focus if they scroll
 event.preventDefault();
 event.stopPropagation();
 const steps = [...this.querySelectorAll(".kdl-step")];

@@ -81,7 +81,7 @@ function render({ model, el }) {
   function sendNext() {
     const waiting = el.querySelector(".kdl-waiting");
     clearTimeout(timer);
-    if (waiting) waiting.hidden = true;
+    if (waiting && !waiting.hidden) waiting.hidden = true; // any change during a Tab makes keepFocus take the focus back
     if (!queue.length) return;
     if (waiting) timer = setTimeout(() => (waiting.hidden = false), WAITING_NOTE_DELAY_MS);
     model.send(queue[0]);

@@ -159,5 +159,5 @@ def _draw_pod(scene: Scene, pod: Pod, y: float, is_current: bool) -> None:
         )
     target = f"{pod.namespace}/{pod.name}"
     scene.add_button(
-        f"delete/{name}", _ROW_X + _ROW_WIDTH - 6, y + 21, "delete", make_action("delete", pod=target)
+        f"delete/{name}", _ROW_X + _ROW_WIDTH - 6, y + 21, "delete", make_action("delete", pod=target), name
     )

@@ -149,7 +149,7 @@ def _labels(devices: Sequence[DeviceFacts]) -> list[str]:
 def _tooltip(device: DeviceFacts) -> str:
     key = "live.device.held" if device.holders else "live.device"
     return ui_text(
-        key, id=device.id, state=DEVICE_STYLES[device.mark][3], holders=" and ".join(device.holders)
+        key, id=device.name_and_id, state=DEVICE_STYLES[device.mark][3], holders=" and ".join(device.holders)
     )
 
 

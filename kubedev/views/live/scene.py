@@ -56,17 +56,23 @@ class Scene:
         else:
             self._marks.append(drawing)
 
-    def add_button(self, key: str, right: float, y: float, name: str, action: Action) -> float:
+    def add_button(
+        self, key: str, right: float, y: float, name: str, action: Action, subject: str = ""
+    ) -> float:
         """Add a button whose right edge is at the x coordinate `right`, centered vertically on `y`.
 
         The label is looked up with `ui_text`, under the key `live.button.<name>`. Return the x coordinate to pass as
-        `right` for the next button, which goes to the left of this one.
+        `right` for the next button, which goes to the left of this one. `subject` names what the button acts on,
+        for screen readers and in a tooltip.
         """
         if not self.interactive:
             return right
         button = Button(ui_text(f"live.button.{name}"), action)
         width, height = control_size(button)
-        self._marks.append(Control(f"control/{key}", right - width, y - height / 2, width, height, button))
+        tooltip = f"{button.label} {subject}" if subject else ""
+        self._marks.append(
+            Control(f"control/{key}", right - width, y - height / 2, width, height, button, tooltip)
+        )
         return right - width - 8
 
     def draw_note(

@@ -51,6 +51,18 @@ function keepTitlesInView() {
   adjust();
 }
 
+/** Give each ipywidgets slider that appears, as in the playground, its label as a name for screen readers. */
+function nameSliders() {
+  const nameAllIn = (node) => {
+    for (const slider of node.querySelectorAll?.(".widget-slider [role=slider]") ?? []) {
+      slider.ariaLabel ??= slider.closest(".widget-slider").querySelector(".widget-label")?.textContent.trim() || null;
+    }
+  };
+  const observer = new MutationObserver((changes) => changes.forEach(({ addedNodes }) => addedNodes.forEach(nameAllIn)));
+  observer.observe(document.body, { subtree: true, childList: true });
+  nameAllIn(document.body);
+}
+
 export default {
   initialize({ model }) {
     const context = model.widget_manager?.context;
@@ -59,6 +71,7 @@ export default {
       contexts.add(context);
       highlightManifests(context);
       globalThis.kubedevKeepsTitles ??= (keepTitlesInView(), true);
+      globalThis.kubedevNamesSliders ??= (nameSliders(), true);
     }
     const keepKernel = () => isAttended() && !context?.isDisposed && model.send({});
     const heartbeat = setInterval(keepKernel, HEARTBEAT_MS);

@@ -42,6 +42,8 @@ _PAGE_RULES = f"""
 :is([data-jp-theme-light=false],.vscode-dark) .js-plotly-plot{{{_DARK_CHART}}}
 @media(prefers-color-scheme:dark){{:root:not([data-jp-theme-light]) body:not([data-jp-theme-light])
  .js-plotly-plot{{{_DARK_CHART}}}}}
+@media(forced-colors:active){{.kubedev .kd-scroll>svg{{forced-color-adjust:none;background:var(--kd-ground)}}
+ .js-plotly-plot{{mix-blend-mode:normal!important}}}}
 """
 
 

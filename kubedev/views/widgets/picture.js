@@ -244,6 +244,7 @@ function replaceWithHtmlControl(node, onAction) {
   control.title = node.querySelector("title")?.textContent ?? "";
   if (kind === "button") {
     control.textContent = label;
+    if (control.title.startsWith(label)) control.ariaLabel = control.title; // such as "Delete trainer"
     control.disabled = data.disabled;
     control.classList.toggle("primary", data.primary);
     control.onclick = () => send();

@@ -1,5 +1,5 @@
 // Keeps kubedev's widgets working on a slow page, after a kernel restart, and in a reopened notebook. It also keeps
-// the keyboard focus in the notebook when a widget redraws.
+// the keyboard focus in the notebook when a widget redraws, and lets controls keep their keys.
 //
 // A model holds a widget's state, and a view displays a model on the page.
 
@@ -23,7 +23,8 @@ if (!globalThis.kubedevLastInput) {
  */
 function keepFocus() {
   let path = []; // the focused element and its ancestors
-  const focusable = ":is([tabindex], button, input, select, textarea, summary, a):not(:disabled)";
+  // A drawing that scrolls sideways can have the focus without a tabindex.
+  const focusable = ":is([tabindex], button, input, select, textarea, summary, a, div:focus, pre:focus):not(:disabled)";
   const isUsable = (node) => node.matches?.(focusable) && node.checkVisibility({ visibilityProperty: true });
   const observer = new MutationObserver(() => {
     if (document.activeElement !== document.body && isUsable(document.activeElement)) return;
@@ -39,6 +40,20 @@ function keepFocus() {
 }
 
 globalThis.kubedevKeepsFocus ??= (keepFocus(), true);
+
+/**
+ * Let an output's lists and sliders keep their keys, and let the arrow keys scroll a wide drawing or listing. JupyterLab
+ * would take them as commands, so ↓ would go to the next cell, and R would turn the cell into raw text.
+ */
+function keepKeys(event) {
+  const { target, key } = event;
+  if (["Enter", "Escape"].includes(key) || event.ctrlKey || event.metaKey || !target.closest(".jp-OutputArea")) return;
+  const pane = target.closest(".kdl-drawing, .kdl pre, .kd-scroll");
+  const scrolls = key.startsWith("Arrow") && pane && pane.scrollWidth > pane.clientWidth;
+  if (scrolls || target.matches("select, input[type=range], [role=slider]")) event.stopPropagation();
+}
+
+globalThis.kubedevKeepsKeys ??= (document.body.addEventListener("keydown", keepKeys), true);
 
 /** Whether the page is visible and the reader has used it recently, so that it deserves to keep its kernel. */
 const isAttended = () =>

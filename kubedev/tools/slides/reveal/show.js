@@ -216,9 +216,17 @@ onSlideChanged({ currentSlide: reveal.getCurrentSlide() });
 
 function prepareForPrinting() {
   document.documentElement.classList.add("on-paper");
+  // reveal.js hides the other slides from screen readers, which would leave their pages in a PDF without tags.
+  for (const slide of document.querySelectorAll(".slides section")) {
+    for (const name of ["aria-hidden", "inert"]) slide.removeAttribute(name);
+  }
   for (const slider of document.querySelectorAll(".kd-steps input")) setStep(slider, Number(slider.max));
 }
 window.addEventListener("beforeprint", prepareForPrinting);
-window.addEventListener("afterprint", () => document.documentElement.classList.remove("on-paper"));
+window.addEventListener("afterprint", () => {
+  document.documentElement.classList.remove("on-paper");
+  const { h, v, f } = reveal.getIndices();
+  reveal.slide(h, v, f); // hides the other slides again
+});
 if (isPrintRequested) prepareForPrinting();
 document.body.dataset.ready = "yes";
