@@ -214,12 +214,16 @@ def test_each_slide_prints_as_one_page_with_its_diagram_at_the_last_step(
 
 
 def test_every_page_of_a_pdf_is_tagged_and_its_pictures_have_alt_text(tmp_path: Path) -> None:
-    cells = ["from kubedev.course import lab00, lab04\nprint('first')", "lab00.tour()", "lab04.tour()"]
+    chart = "from plotly.graph_objects import Figure\nFigure().add_bar(y=[1, 3], name='throughput')"
+    cells = ["from kubedev.course import lab00\nprint('first')", "lab00.tour()", chart]
     pdf = print_pdf(small_deck(tmp_path, *cells)).read_bytes()
     pages = set(re.findall(rb"(\d+) 0 obj\s*<<\s*/Type /Page\b", pdf))
     assert len(pages) > 3
     assert set(re.findall(rb"/Pg (\d+) 0 R", pdf)) == pages
-    assert pdf.count(b"/Alt ") >= pdf.count(b"/S /Figure") >= len(pages) - 2
+    figures = [part for part in pdf.split(b"endobj") if b"/S /Figure" in part]
+    assert len(figures) >= len(pages) - 2
+    assert all(b"/Alt" in figure for figure in figures)
+    assert sum(b"throughput" in figure for figure in figures) == 1
 
 
 def test_the_other_slides_are_hidden_from_screen_readers_again_after_printing(

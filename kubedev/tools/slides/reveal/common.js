@@ -42,9 +42,15 @@ function drawChart(block, height) {
     overrides[name] = { ...colored, automargin: true, tickangle: "auto", tickfont, ...title };
   }
   const container = createElement("div", "");
+  const headline = layout.title?.text ?? block.closest("section")?.querySelector("h2")?.textContent;
+  const labels = [headline, ...data.map(({ name }) => name), layout.yaxis?.title?.text, layout.xaxis?.title?.text];
   measuringArea.append(container); // Plotly needs an element that it can measure
-  return Plotly.newPlot(container, data, { ...layout, ...overrides }, { displayModeBar: false }).then(() =>
-    block.append(container),
-  );
+  return Plotly.newPlot(container, data, { ...layout, ...overrides }, { displayModeBar: false }).then(() => {
+    const [drawing, ...layers] = container.querySelectorAll("svg"); // only the first one counts as a picture
+    drawing.setAttribute("role", "img");
+    drawing.setAttribute("aria-label", ["Chart", ...new Set(labels)].filter(Boolean).join("; "));
+    for (const layer of layers) layer.setAttribute("aria-hidden", "true");
+    block.append(container);
+  });
 }
 
