@@ -3,7 +3,7 @@
 The pod template itself is checked by `unknown_fields`.
 
 Custom resources, such as a RayCluster or a PyTorchJob, often gain fields in new releases. To avoid reporting those
-fields as typos, we check only the parts of a custom resource that hold a replica count.
+fields as typos, we check only a custom resource's top level and metadata, and the parts that hold a replica count.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
