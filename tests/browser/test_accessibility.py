@@ -111,6 +111,8 @@ def test_a_control_keeps_its_keys_except_for_escape(lab, cell, role):
 def zoomed(lab):
     lab.page.set_viewport_size(ZOOMED)
     try:
+        drawing = output(lab, "diagram").locator(".kdl-drawing").first.element_handle()
+        lab.page.wait_for_function("(pane) => pane.scrollWidth > pane.clientWidth", arg=drawing, polling=100)
         yield
     finally:
         lab.page.set_viewport_size(WINDOW)
@@ -152,13 +154,13 @@ def test_pods_devices_and_sliders_have_names(lab):
     panel = live_diagram(lab)
     for pod in ("trainer", "nvidia-device-plugin"):
         name = re.compile(f"{ui_text('live.button.delete')} .*{pod}")
-        assert panel.root.get_by_role("button", name=name).count() == 1
+        expect(panel.root.get_by_role("button", name=name)).to_have_count(1)
     name = re.compile(r"^d0\W+GPU-[-0-9a-f]{36}")
-    assert panel.root.get_by_role("button", name=name).count() == 1
+    expect(panel.root.get_by_role("button", name=name)).to_have_count(1)
     panel.root.get_by_text(ui_text("stage.table")).first.press("Enter")
     expect(panel.root.get_by_role("cell", name=name)).to_have_count(1)
     lab.page.keyboard.press("Enter")
-    assert output(lab, "playground").get_by_role("slider", name="cpus").count() == 1
+    expect(output(lab, "playground").get_by_role("slider", name="cpus")).to_have_count(1)
 
 
 def test_the_feedback_on_a_wrong_answer_starts_with_a_verdict(lab):
