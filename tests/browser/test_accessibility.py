@@ -8,6 +8,8 @@ import pytest
 from PIL import Image
 from playwright.sync_api import expect
 
+from kubedev.lab.teaching.tour import Step, Tour
+from kubedev.views.drawing import Canvas, Diagram
 from kubedev.views.texts import ui_text
 from tests.browser.cards import wait_for_widgets
 from tests.browser.jupyterlab import LabPage
@@ -128,6 +130,16 @@ def test_the_arrow_keys_scroll_a_wide_drawing(lab, cell):
         expect(drawing).not_to_have_js_property("scrollLeft", 0)
         expect(drawing).to_be_focused()
         assert_shift_enter_works(lab)
+
+
+@pytest.mark.parametrize(("length", "step"), [(5, 1), (500, 0)])
+def test_the_arrow_keys_step_a_tour_unless_its_focused_listing_scrolls(chromium, length, step):
+    diagram = Diagram(Canvas(100, 50), title="A listing", caption=f"```\n{'x' * length}\n```")
+    with chromium.new_context() as context:
+        page = context.new_page()
+        page.set_content(Tour([Step("First", diagram), Step("Second", diagram)])._repr_html_())
+        page.locator("pre").first.press("ArrowRight")
+        expect(page.locator(".kdl-step").nth(step)).to_contain_class("kdl-current")
 
 
 def test_the_arrow_keys_still_step_a_wide_live_diagram(lab):

@@ -2,7 +2,8 @@
 const hasModifier = event.shiftKey || event.ctrlKey || event.metaKey || event.altKey;
 const keyDirection = hasModifier ? 0 : { ArrowLeft: -1, ArrowRight: 1 }[event.key];
 const move = event.type === "click" ? Number(event.target.closest("[data-move]")?.dataset.move) : keyDirection;
-if (!move || event.target.matches(".kdl-drawing, pre")) return; // these only get the focus if they scroll
+const scrollsSideways = event.target.matches(".kdl-drawing, pre") && event.target.scrollWidth > event.target.clientWidth;
+if (!move || scrollsSideways) return;
 event.preventDefault();
 event.stopPropagation();
 const steps = [...this.querySelectorAll(".kdl-step")];
