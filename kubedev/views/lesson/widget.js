@@ -1,7 +1,8 @@
 // Shows a card, which is an interactive box in a lab, such as a question or a diagram with controls. The reader's input
-// is sent to the Jupyter kernel one message at a time.
+// is sent to the Jupyter kernel one message at a time. The messages are numbered, so that it is safe to repeat one.
 
 const WAITING_NOTE_DELAY_MS = 3000; // after this long, the card says that it is waiting for the kernel
+const NOT_SAVED_NOTE = '<span class="kdl-waiting" role="status" hidden>Not saved yet. Waiting for Python.</span>';
 const FOCUSABLE = "button, select, input, summary, [tabindex]";
 
 /** Turn the clickable shapes of a drawing into buttons. Without this widget, they stay plain shapes. */
@@ -74,8 +75,11 @@ async function follow(event, manager) {
 
 function render({ model, el }) {
   const queue = []; // the first message is the one that the kernel is working on
+  const view = Math.random().toString(36); // a card can have several views, and each gets the replies to all of them
+  let number = 0;
   let timer;
   el.innerHTML = model.get("html");
+  el.querySelector(".kdl-submit")?.insertAdjacentHTML("afterend", NOT_SAVED_NOTE);
   enableShapes(el);
 
   function sendNext() {
@@ -89,7 +93,8 @@ function render({ model, el }) {
 
   function send(message, replacesLast = false) {
     if (replacesLast && queue.length > 1 && queue.at(-1).control === message.control) queue.pop();
-    if (queue.push(message) === 1) sendNext();
+    number += 1;
+    if (queue.push({ ...message, _id: { view, number } }) === 1) sendNext();
   }
 
   function pick(event) {
@@ -123,7 +128,8 @@ function render({ model, el }) {
     }
   });
   model.on("msg:custom", (reply) => {
-    if (reply.download && queue[0]?.download) download(reply.download);
+    if (reply._id?.view !== view || reply._id.number !== queue[0]?._id.number) return;
+    if (reply.download && queue[0].download) download(reply.download);
     queue.shift();
     sendNext();
   });
@@ -133,7 +139,11 @@ function render({ model, el }) {
     const parts = updated.content.querySelectorAll("[data-part]");
     el.querySelectorAll("[data-part]").forEach((part, index) => updatePart(part, parts[index], queue.length > 1));
   });
-  return () => (clearTimeout(timer), inView.disconnect());
+  const stopCatchingUp = onReconnect(model.widget_manager, () => {
+    model.send(queue[0] ?? { _id: { view, number } }); // for a number that it has seen, the kernel only redraws the card
+    if (name) send({}); // count the answers that other cards are sending again
+  });
+  return () => (clearTimeout(timer), inView.disconnect(), stopCatchingUp());
 }
 
 export default {

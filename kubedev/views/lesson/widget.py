@@ -26,6 +26,8 @@ class CardWidget(anywidget.AnyWidget):
     def __init__(self, html: str, on_input: Callable[[Mapping[str, Any]], tuple[str, str] | None]) -> None:
         super().__init__(html=html)
         self._on_input = on_input
+        # For each view in the page, the number of its last message and the file that this message downloaded.
+        self._handled: dict[str, tuple[int, tuple[str, str] | None]] = {}
         self.on_msg(self._receive)
 
     def bundle(self, html: str, text: str) -> dict[str, Any]:
@@ -35,8 +37,18 @@ class CardWidget(anywidget.AnyWidget):
         return {**(data or {}), "text/html": html, "text/plain": text}
 
     def _receive(self, _widget: object, content: Mapping[str, Any], _buffers: object) -> None:
-        download = None
+        message, download = dict(content), None
+        id_ = message.pop("_id", None)
+        last_number, last_download = self._handled.get(id_ and id_["view"], (0, None))
+        if (
+            id_ and id_["number"] <= last_number
+        ):  # The page has reconnected, and may have missed both of these.
+            self.send_state("html")
+            self.send({"done": True, "download": last_download, "_id": id_})
+            return
         try:
-            download = self._on_input(content)
+            download = self._on_input(message)
         finally:
-            self.send({"done": True, "download": download})
+            if id_:
+                self._handled[id_["view"]] = id_["number"], download
+            self.send({"done": True, "download": download, "_id": id_})

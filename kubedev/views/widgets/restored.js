@@ -1,5 +1,5 @@
-// Keeps kubedev's widgets working on a slow page, after a kernel restart, and in a reopened notebook. It also keeps
-// the keyboard focus in the notebook when a widget redraws, and lets controls keep their keys.
+// Keeps kubedev's widgets working on a slow page, after a dropped connection or a kernel restart, and in a reopened
+// notebook. It also keeps the keyboard focus in the notebook when a widget redraws, and lets controls keep their keys.
 //
 // A model holds a widget's state, and a view displays a model on the page.
 
@@ -98,6 +98,23 @@ function showPictures(manager, shouldReplace) {
     const answered = html.includes('data-kubedev="question"') && manager._modelsSync?.get(id)?.get("html");
     output.setData({ data: { ...data, "text/html": (answered || html) + (isCard ? STALE_NOTE : "") } });
   }
+}
+
+/**
+ * Call `catchUp` whenever the connection comes back, until the kernel restarts. Return a function that stops this.
+ * ipywidgets fetches all states at the same time, which can fail or overwrite a newer state, so call it again after that.
+ */
+function onReconnect(manager, catchUp) {
+  const session = manager?.context?.sessionContext;
+  const stop = () => listeners.forEach(([signal, listener]) => signal?.disconnect(listener));
+  const listeners = [
+    [session?.connectionStatusChanged, (_, status) => status === "connected" && catchUp()],
+    [session && manager.restored, catchUp],
+    [session?.statusChanged, (_, status) => /restarting|dead/.test(status) && stop()],
+    [session?.kernelChanged, stop],
+  ];
+  for (const [signal, listener] of listeners) signal?.connect(listener);
+  return stop;
 }
 
 /** Start looking after a model and the other widgets of its notebook. */

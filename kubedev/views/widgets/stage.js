@@ -18,6 +18,7 @@ const HEARTBEAT_MS = 120_000; // milliseconds between reports to the kernel that
 // makes a frame taller than this many pixels.
 const SMALLEST_SCALE = 0.7; // in a narrower window, the drawing scrolls sideways instead of shrinking
 const MAX_RESERVED_HEIGHT = 480;
+const STALLED_MS = 3000; // milliseconds without a reply to an action before the status line says so
 const REPORT_DELAY_MS = 60; // milliseconds that the reader must stay on a frame before the kernel is told about it
 
 /** Whether the reader has asked for reduced motion. */
@@ -189,6 +190,23 @@ class Run {
     this.acted = true;
     this.whole.report = null;
     this.send({ act: action, ...this.position, control, move: this.move });
+    this.stallTimer ??= setTimeout(() => this.setStalled(true), STALLED_MS);
+    this.show();
+  }
+
+  /** Set whether the status line says that the kernel hasn't replied. */
+  setStalled(stalled) {
+    clearTimeout(this.stallTimer);
+    this.stallTimer = undefined;
+    this.stalled = stalled;
+    for (const view of this.views) view.showMode();
+  }
+
+  /** After a reconnection, ask for what the page has missed. A lost action isn't repeated. */
+  catchUp() {
+    if (this.recorded) return;
+    this.send({ has: this.number, move: this.move });
+    for (const view of this.views) view.graphOf = undefined;
     this.show();
   }
 
@@ -280,6 +298,8 @@ class StageView {
     this.mode = element("div", "kd-mode", this.bar);
     this.modeLabel = element("b", "", this.mode);
     this.modeDetail = element("span", "kd-about", this.mode);
+    this.stalledNote = element("span", "kd-stalled", this.mode);
+    this.stalledNote.setAttribute("role", "status");
     this.exits = element("span", "kd-exits", this.mode);
   }
 
@@ -416,7 +436,9 @@ class StageView {
     if (run.recorded) kind = "recording";
     else if (run.playing) kind = run.visibleViews.size ? "playing" : "waiting";
     else if (at < last && !["closed", "paused"].includes(kind)) kind = "looking";
-    this.mode.dataset.mode = kind;
+    const note = run.stalled && !run.recorded ? words.stalled : "";
+    if (this.stalledNote.textContent !== note) this.stalledNote.textContent = note;
+    this.mode.dataset.mode = note ? "stalled" : kind;
     this.mode.hidden = plain && !run.playing && whole.mode === "plain";
     this.modeLabel.textContent = words[plain && !run.playing ? whole.mode : kind];
     const detail = plain ? "" : (words[`${kind}.about`] ?? "").replace("{at}", whole.ghost?.from ?? "");
@@ -616,7 +638,9 @@ export default {
     model.on("change:update", onUpdate);
     if (!run.recorded) onUpdate(); // an update may have arrived while this script was loading
     const heartbeat = setInterval(() => run.sendHeartbeat(), HEARTBEAT_MS);
-    return () => (clearInterval(heartbeat), runs.delete(whole.id));
+    model.on("msg:custom", () => run.setStalled(false));
+    const stopCatchingUp = onReconnect(model.widget_manager, () => run.catchUp());
+    return () => (clearInterval(heartbeat), stopCatchingUp(), runs.delete(whole.id));
   },
 
   render({ model, el }) {

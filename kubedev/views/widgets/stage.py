@@ -276,7 +276,10 @@ class Stage(SharedAssetsWidget):
     def _handle_message(self, _widget: object, content: Mapping[str, Any], _buffers: object) -> None:
         if self._on_look is not None:
             self._on_look()
-        if content.get("want") == "whole":
+        if "act" in content or "has" in content:
+            self.send({})  # Without this receipt, the page says that it is waiting.
+        # After a reconnection, `has` is the number of the last update that the page received.
+        if content.get("want") == "whole" or content.get("has", self._update_number) != self._update_number:
             with self._lock:
                 self._update_number += 1
                 self.update = {"number": self._update_number, "whole": self._full_state()}
