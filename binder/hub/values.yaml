@@ -23,5 +23,5 @@ singleuser:
     type: none # edits are lost when a student's pod stops; an empty volume at /home/student would hide the labs
 cull:
   enabled: true
-  timeout: 3600 # seconds without an open page: longer than a break, since nothing outlives the pod
+  timeout: 14400 # seconds with no page open or the laptop asleep: longer than lunch, since nothing outlives the pod
   every: 60

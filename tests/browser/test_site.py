@@ -501,3 +501,41 @@ def test_an_article_opens_its_own_lab_in_the_browser(offline: Browser, server: S
         is_shown = "(name) => window.jupyterapp?.shell.currentWidget?.title.label === name"
         page.wait_for_function(is_shown, arg=LABS[2].name)
         assert page.evaluate("window.jupyterapp.shell.leftCollapsed")
+
+
+OPEN_LABS = """(names) => {
+  const labs = [...(window.jupyterapp?.shell.widgets("main") ?? [])].filter((each) => each.context);
+  return labs.map((each) => each.context.path).join() === names.join();
+}"""
+SAVED_LABS = """async () => {
+  const { data } = await window.jupyterapp.serviceManager.workspaces.fetch("default");
+  return data["layout-restorer:data"].main.dock?.widgets?.map((name) => name.replace("notebook:", ""));
+}"""
+
+
+def expect_labs(page: Page, *names: str) -> None:
+    """Wait until exactly these labs are open, and are in the layout that all tabs share."""
+    page.wait_for_function(OPEN_LABS, arg=names, timeout=SECONDS, polling=100)
+    while page.evaluate(SAVED_LABS) != list(names):
+        page.wait_for_timeout(100)
+
+
+def test_a_link_opens_only_its_lab_and_a_reload_restores_the_layout(offline: Browser, server: Served) -> None:
+    one, two, three = (lab.name for lab in LABS[1:4])
+    with offline.new_context(base_url=server.base) as context:
+        context.route("**/pyodide.asm.wasm", lambda route: route.abort())  # opening a lab needs no Python
+        context.set_default_timeout(SECONDS)
+        first = context.new_page()
+        first.goto(f"lab/index.html?path={one}&path={two}")
+        expect_labs(first, one, two)
+        written = first.evaluate(WRITTEN, one)
+        with context.new_page() as second:
+            second.goto(f"lab/index.html?path={three}")
+            second.wait_for_function(OPEN_LABS, arg=[three], polling=100)
+            second.evaluate("dispatchEvent(new Event('focus'))")  # a headless tab never gets this event
+            expect_labs(second, three)
+        assert first.evaluate(WRITTEN, one) == written
+        first.evaluate("dispatchEvent(new Event('focus'))")
+        expect_labs(first, one, two)
+        first.reload()
+        expect_labs(first, one, two)

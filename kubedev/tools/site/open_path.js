@@ -9,7 +9,15 @@
   const timer = setInterval(async () => {
     if (!window.jupyterapp) return;
     clearInterval(timer);
-    await window.jupyterapp.restored;
-    for (const path of paths) await window.jupyterapp.commands.execute("docmanager:open", { path });
+    const { commands, restored, shell } = window.jupyterapp;
+    await restored;
+    // All browser tabs share one saved layout. Save that of the tab in use, so that a reload brings its own labs back.
+    addEventListener("focus", () => shell.layoutModified.emit());
+    if (!paths.length) return;
+    const notebooks = [...shell.widgets("main")].filter((widget) => widget.context?.path.endsWith(".ipynb"));
+    const linked = [];
+    for (const path of paths) linked.push((await commands.execute("docmanager:open", { path }))?.context);
+    // Another tab may be working on the other notebooks, so close them before this one saves over its work.
+    for (const notebook of notebooks) if (!linked.includes(notebook.context)) notebook.dispose();
   }, 100);
 }

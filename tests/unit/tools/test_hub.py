@@ -60,7 +60,7 @@ def test_idle_kernel_is_culled_but_the_server_survives_a_break() -> None:
     assert c.MappingKernelManager.cull_interval < 600
     assert VALUES["cull"]["enabled"]
     assert VALUES["singleuser"]["storage"]["type"] == "none"
-    assert VALUES["cull"]["timeout"] >= 3600, "without storage, culling a server loses the student's work"
+    assert VALUES["cull"]["timeout"] >= 4 * 3600, "without storage, culling a server loses the student's work"
 
 
 def test_default_url_points_to_an_existing_lab() -> None:
