@@ -23,7 +23,7 @@ from urllib.parse import quote
 from kubedev.console import STOP_SIGNALS, Parser, describe_error, escape_control_chars
 from kubedev.lab.teaching.lesson import STUDENT_MARKER
 from kubedev.tools.jupyter.kernels import exit_on_signals, private_folder, transport_settings
-from kubedev.tools.lab_copies import prepare_student_copy, prepare_work_folder
+from kubedev.tools.lab_copies import _copy_for_students, prepare_work_folder
 from kubedev.tools.notebooks import BadNotebookError, UnknownLabError, find, require_file, section_cell
 from kubedev.views.texts import ui_text
 from kubedev.wire.temp_dirs import temp_folder
@@ -75,7 +75,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         if options.student is None:
             labs_dir = prepare_work_folder()
         else:
-            labs_dir = prepare_student_copy(options.student, mine=options.mine)
+            labs_dir = _copy_for_students(options.student, mine=options.mine, warn_if_used=options.copy_only)
         if options.copy_only:
             return 0
         lab, _, section = options.lab.partition("#")

@@ -5,6 +5,7 @@ A file is replaced only if its fingerprint (a hash of its content) shows that th
 
 import hashlib
 import json
+import os
 import re
 import shutil
 import sys
@@ -17,6 +18,7 @@ import nbformat
 
 from kubedev.api._words import format_count
 from kubedev.console import describe_error, escape_control_chars, read_bytes, read_file
+from kubedev.lab import progress_file
 from kubedev.lab.teaching.lesson import STUDENT_MARKER
 from kubedev.tools.notebooks import (
     BadNotebookError,
@@ -32,6 +34,7 @@ from kubedev.tools.notebooks import (
     visible_files,
 )
 from kubedev.tools.originals import keep_originals
+from kubedev.tools.why.wording import abbreviate
 from kubedev.views.texts import ui_text
 from kubedev.wire.temp_dirs import temp_folder
 
@@ -98,6 +101,10 @@ def prepare_student_copy(folder: Path, *, mine: bool = False) -> Path:
     The copy has the original labs. With `mine=True`, it has the labs in your work folder, including your edits.
     If someone else made the copy with `mine=True`, it only gets its missing files, so that it keeps their edits.
     """
+    return _copy_for_students(folder, mine=mine, warn_if_used=False)
+
+
+def _copy_for_students(folder: Path, *, mine: bool, warn_if_used: bool) -> Path:
     folder = folder.resolve()
     if folder.is_relative_to(packaged_labs_dir()) or (mine and folder.is_relative_to(work_folder())):
         raise OSError(ui_text("lab.student-in-source", folder=folder))
@@ -113,20 +120,51 @@ def prepare_student_copy(folder: Path, *, mine: bool = False) -> Path:
         if is_handout:
             _warn("lab.handout", folder=folder)
             edited = [name for name in edited if mine and not (folder / name).exists()]
-        if edited:
-            _warn("lab.edits-copied" if mine else "lab.edits-left-out", names=", ".join(sorted(edited)))
         if (course_page := without_notes / "README.md").exists():
             course_page.write_text(_without_badges(read_file(course_page)), "utf-8", newline="\n")
         for module in sorted(without_notes.rglob("*.py")):
             if b"Lesson(" in read_bytes(module):
                 _warn("lab.module-copied", name=module.relative_to(without_notes))
         update = update_copy(without_notes, folder, upgrade=not is_handout)
+        fresh = {file.as_posix(): fingerprint(without_notes / file) for file in visible_files(without_notes)}
+    copied = _read_fingerprints(folder)
+    if not mine:  # A notebook that an earlier --mine left in the copy does have the user's changes.
+        edited = [
+            name for name in edited if not (folder / name).exists() or copied.get(name) == fresh.get(name, "")
+        ]
+    if edited:
+        _warn("lab.edits-copied" if mine else "lab.edits-left-out", names=", ".join(sorted(edited)))
     if not is_handout:
         new_author = _own_id() if mine else b""
         if new_author != author or not (folder / STUDENT_MARKER).exists():
             (folder / STUDENT_MARKER).write_bytes(new_author)
     _print_update(update, folder)
+    if warn_if_used and (used := _signs_of_use(folder, fresh | copied if is_handout else fresh)):
+        _warn("lab.used", folder=folder, names=abbreviate(used, 6))
     return folder
+
+
+def _signs_of_use(folder: Path, expected: dict[str, str]) -> list[str]:
+    """List the files that are extra, edited or saved with outputs. `expected` has an unused copy's fingerprints."""
+    found = set()
+    for file in filter(os.path.isfile, folder.rglob("*")):
+        name = file.relative_to(folder).as_posix()
+        if file.name in (str(STUDENT_MARKER), FINGERPRINTS_FILE, ".DS_Store"):
+            continue
+        was_run = file.parent == folder and _has_outputs(
+            file
+        )  # In a subfolder, a new copy keeps outputs too.
+        if was_run or name not in expected or fingerprint(file) != expected[name]:
+            found.add(
+                re.sub(r"((?:^|/)\.[^/]+/).*", r"\1", name)
+            )  # Name a hidden folder instead of its files.
+    return sorted(found, key=lambda name: (name != progress_file.FILE.name, name))
+
+
+def _has_outputs(file: Path) -> bool:
+    with suppress(BadNotebookError):
+        return file.suffix == ".ipynb" and any(cell.get("outputs") for cell in read_notebook(file).cells)
+    return False
 
 
 def _read_id(file: Path) -> bytes:

@@ -2,16 +2,18 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
+from pathlib import Path
 
 import nbformat
 import pytest
 
 from kubedev.lab.progress_file import FILE
 from kubedev.lab.teaching.lesson import STUDENT_MARKER
-from kubedev.tools import lab_copies, notebooks, reset
+from kubedev.tools import lab, lab_copies, notebooks, reset
 from kubedev.tools.course_outline import course
 from kubedev.tools.course_page import with_lab_tables
 from kubedev.tools.lab_copies import (
@@ -436,3 +438,64 @@ def test_a_number_means_the_courses_lab_and_otherwise_the_shortest_name(beside_c
         shutil.copyfile(folder / "90-own.ipynb", folder / "90-own-Copy1.ipynb")
         found = [notebooks.find(lab, folder).name for lab in ("00", "0", "90", "00-a", "own-Copy1")]
         assert found == [FIRST, FIRST, "90-own.ipynb", "00-a.ipynb", "90-own-Copy1.ipynb"]
+
+
+def copy_only(capsys, *options):
+    capsys.readouterr()
+    assert lab.main(["--student", "class", "--copy-only", *options]) == 0
+    return capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("name", "use"),
+    [
+        (FILE.name, Path.touch),
+        (".ipynb_checkpoints", lambda path: release(path, "v1")),
+        ("docs/solution.py", Path.touch),
+        ("broken.ipynb", Path.touch),
+        (FIRST, edit),
+        (FIRST, run_and_save),
+    ],
+)
+def test_a_used_copy_gets_a_warning_before_it_is_handed_out(packaged, tmp_path, capsys, name, use):
+    assert copy_only(capsys) == ""
+    release(packaged, "v2")
+    assert copy_only(capsys) == ""
+    use(tmp_path / "class" / name)
+    before = {file: file.read_bytes() for file in tmp_path.rglob("*") if file.is_file()}
+    warning = copy_only(capsys)
+    assert (warning.count(name), SECOND in warning) == (1, False)
+    assert {file: file.read_bytes() for file in before} == before
+
+
+def test_a_student_opens_a_used_copy_without_a_warning(packaged, tmp_path, capsys, monkeypatch):
+    (prepare_student_copy(tmp_path / "class") / FILE).touch()
+    monkeypatch.setattr(lab, "_serve", lambda *_, **__: None)
+    assert lab.main(["--student", "class"]) == 0
+    assert capsys.readouterr().err == ""
+
+
+def test_a_long_list_is_shortened_but_names_the_answers(handout, capsys):
+    for name in (FILE, *(f".extra{number}" for number in range(50))):
+        (handout / name).touch()
+    warning = copy_only(capsys)
+    assert FILE.name in warning
+    assert 0 < warning.count(".extra") < 10
+
+
+def test_a_colleagues_handout_only_counts_as_used_once_it_has_changed(handout, capsys):
+    (handout / STUDENT_MARKER).write_bytes(b"another ID")
+    assert FIRST not in copy_only(capsys)
+    edit(handout / FIRST)
+    assert FIRST in copy_only(capsys)
+
+
+def test_a_leftover_notebook_is_not_said_to_lack_the_instructors_changes(handout, capsys):
+    own = prepare_work_folder()
+    edit(own / SECOND)
+    shutil.copyfile(own / FIRST, own / "90-own.ipynb")
+    copy_only(capsys, "--mine")
+    edit(handout / SECOND)
+    shutil.copyfile(own / FIRST, own / "91-later.ipynb")
+    left_out, used = (re.findall(r"[\w-]+\.ipynb", line) for line in copy_only(capsys).splitlines())
+    assert (left_out, used) == ([FIRST, "91-later.ipynb"], [SECOND, "90-own.ipynb"])
