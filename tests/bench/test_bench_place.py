@@ -102,3 +102,22 @@ def test_place_is_faster_than_the_earlier_release(benchmark, measure, tmp_path):
     before = run_python(*command, cwd=release_folder())
     assert cost.code == before.code == 0
     measure("place: CPU time for 2,000 pods on 1,000 nodes", cost.seconds, Baseline(LABEL, before.seconds))
+
+
+@pytest.mark.benchmark(group="place")
+def test_pods_that_differ_and_do_not_fit_take_linear_time(benchmark, measure, tmp_path):
+    if benchmark.disabled:
+        pytest.skip("only runs with --benchmark-enable")
+    dump, job = tmp_path / "dump.json", tmp_path / "job.json"
+    dump.write_text(json.dumps(node(0, "v1.34.3")), "utf-8")
+
+    def seconds(pods):
+        spec = {"leaderWorkerTemplate": {"size": pods, "workerTemplate": {"spec": pod_spec()}}}
+        kind = {"apiVersion": "leaderworkerset.x-k8s.io/v1", "kind": "LeaderWorkerSet"}
+        job.write_text(json.dumps({**kind, "metadata": {"name": "llm"}, "spec": spec}), "utf-8")
+        cost = run_python("-m", "kubedev", "place", str(dump), "-f", str(job), "--json")
+        assert cost.code == 1
+        return cost.seconds
+
+    many = benchmark.pedantic(seconds, args=(10_000,), rounds=1)
+    measure("place: 10,000 pods that don't fit", many, Baseline("1,000 pods", seconds(1_000)), at_most=12)

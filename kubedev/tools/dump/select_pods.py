@@ -6,13 +6,14 @@ rejected by one. Existing pods come from a *dump*, which is a saved copy of a cl
 Pods that differ only in name, such as replicas, are grouped so that they are explained only once.
 """
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, fields, is_dataclass
 from difflib import get_close_matches
 from typing import TYPE_CHECKING
 
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
+from kubedev.api.quantity import Quantity
 from kubedev.api.unmodeled import unmodeled_fields
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump, was_rejected
@@ -152,6 +153,21 @@ def _group_identical(pods: Iterable[Pod]) -> list[SelectedPod]:
 def differ_only_in_name(one: Pod, other: Pod) -> bool:
     """Return whether two pods are the same apart from their names, timestamps, and conditions."""
     return _without_identity(one) == _without_identity(other)
+
+
+def _replica_key(pod: Pod) -> object:
+    """Return a dictionary key that two pods share if they `differ_only_in_name`."""
+    return _hashable(_without_identity(pod))
+
+
+def _hashable(value: object) -> object:
+    if isinstance(value, Mapping):
+        return frozenset((key, _hashable(item)) for key, item in value.items())
+    if isinstance(value, tuple | list):
+        return tuple(map(_hashable, value))
+    if is_dataclass(value) and not isinstance(value, Quantity):  # 1Gi equals 1024Mi
+        return tuple(_hashable(getattr(value, one.name)) for one in fields(value) if one.compare)
+    return value
 
 
 def _without_identity(pod: Pod) -> Pod:

@@ -16,7 +16,7 @@ from kubedev.scheduler.preemption.preemption import Preemption
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.dump.select_pods import differ_only_in_name
+from kubedev.tools.dump.select_pods import _replica_key, differ_only_in_name
 from kubedev.tools.why._preemption import preemption_of
 from kubedev.tools.why._replicas import Ranking
 from kubedev.tools.why.amounts import amounts_by_name
@@ -179,7 +179,7 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
     evictions: dict[str, tuple[Preemption, int]] = {}
     failures: dict[str, Decision] = {}
     several_fit = False
-    unschedulable: list[Pod] = []  # until another pod is placed, copies of these fail the same way
+    unschedulable: dict[object, Pod] = {}  # until another pod is placed, copies of these fail the same way
     resource_names: dict[str, None] = {}
     pods = list(map(view.apply_feature_gates, pods))
     new_keys = set(map(key_of, pods))
@@ -192,13 +192,14 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
         if ranking is None or ranking.pod is not first_replica:
             resource_names.update(dict.fromkeys(amounts_by_name(compute_pod_resource_request(pod))))
             ranking = Ranking(view, pod) if first_replica is pod else None
-        if any(other is pod for other in unschedulable):
+        failed = unschedulable.get(_replica_key(pod)) if unschedulable else None
+        if failed is pod:
             continue  # nothing has changed since its last attempt
         unscheduled_messages.pop(key, None)
         evictions.pop(key, None)
         failures.pop(key, None)
-        identical = next((key_of(other) for other in unschedulable if differ_only_in_name(other, pod)), None)
-        if identical is not None:
+        if failed is not None:
+            identical = key_of(failed)
             unscheduled_messages[key] = unscheduled_messages[identical]
             evictions.update({key: evictions[identical]} if identical in evictions else {})
             continue
@@ -208,7 +209,7 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
             placed[key], next_start_index = ranking.choose(next_start_index)
             view = view.with_pod(replace(pod, node_name=placed[key]))
             ranking.update(view.state.cache.nodes[placed[key]])
-            unschedulable = []
+            unschedulable = {}
             continue
         decision = view.decide(pod, start=next_start_index) if pre_enqueue_status.is_success else None
         if decision is not None and decision.outcome is Outcome.SCHEDULED:
@@ -216,12 +217,12 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
             next_start_index = decision.next_start
             view = _reserve(view, decision).with_pod(replace(pod, node_name=decision.node_name))
             placed[key] = decision.node_name
-            unschedulable = []
+            unschedulable = {}
         else:
             unscheduled_messages[key] = (
                 decision.message if decision is not None else pre_enqueue_status.message
             )
-            unschedulable.append(pod)
+            unschedulable[_replica_key(pod)] = pod
             if decision is not None and decision.outcome is Outcome.UNSCHEDULABLE:
                 failures[key] = decision
             preemption = preemption_of(decision) if decision is not None else None
