@@ -23,6 +23,7 @@ from kubedev.api.parsing.custom_workloads import is_custom_workload, is_suspende
 from kubedev.api.parsing.decode_object import (
     DRA_IS_OFF,
     InvalidObjectError,
+    _check_claims,
     decode_object,
     object_notes,
     read_custom_workload,
@@ -326,6 +327,8 @@ class Loader:
             return decode_object(values, object_type, self._dra_enabled, self._gates)
         subject = f"{values['kind']} {name_of(values)}"
         if object_type is None:
+            if self._what_if:
+                _check_claims(values)
             objects: list[Object] = [*read_custom_workload(values, self._dra_enabled, self._gates)]
         else:
             objects = decode_object(values, object_type, self._dra_enabled, self._gates, resume=self._what_if)

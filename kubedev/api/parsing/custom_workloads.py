@@ -60,7 +60,11 @@ class PodGroup:
             "annotations": template_metadata.text_map("annotations"),
         }
         manifest = {**self.template.values, "metadata": pod_metadata}
-        if claims := _claim_names(owner):  # Add their volumes without a source, so that mounts are valid.
+        try:
+            claims = _claim_names(owner)
+        except FieldError:  # Only a prediction rejects malformed claims, so that old programs still run.
+            claims = []
+        if claims:  # Add their volumes without a source, so that mounts are valid.
             spec = self.template.child("spec")
             listed = {volume.text("name") for volume in spec.children("volumes")}
             added = [{"name": name} for name in claims if name not in listed]
@@ -232,7 +236,10 @@ def _unknown_fields(workload: Fields) -> Iterator[str]:
     kind, spec = workload.text("kind"), workload.child("spec")
     if expand := EXPANDERS.get((workload.text("apiVersion").partition("/")[0], kind)):
         templates = [group.template for group in expand("", spec)]
+        templates += [job.child("template") for job in spec.children("replicatedJobs")]
     else:
         templates = [spec.child("template"), spec.child("jobTemplate").child("spec").child("template")]
+    if kind == "MPIJob" and workload.text("apiVersion").startswith("kubeflow.org/v1"):
+        kind = "MPIJob v1"  # Its fields differ from those of v2beta1.
     yield from unknown_workload_fields(kind, spec)
     yield from unknown_outer_fields(workload, templates)

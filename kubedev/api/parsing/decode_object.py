@@ -15,7 +15,7 @@ from kubedev.api.defaults import (
 from kubedev.api.field_errors import Problem
 from kubedev.api.field_reader import FieldError, Fields
 from kubedev.api.objects import Node, Pod
-from kubedev.api.parsing.custom_workloads import pod_groups
+from kubedev.api.parsing.custom_workloads import _claim_names, pod_groups
 from kubedev.api.parsing.kinds import TYPES, Object, Values, name_of
 from kubedev.api.parsing.limits import check_pod_count
 from kubedev.api.parsing.unknown_fields import FIELDS, unknown_fields
@@ -122,6 +122,12 @@ def read_custom_workload(values: Values, dra_enabled: bool, gates: Collection[st
             _reject_if_any(values, (*unknown, *problems))
             pods += group.numbered_pods(pod)
     return pods
+
+
+def _check_claims(values: Values) -> None:
+    """Raise InvalidObjectError if a custom resource's claim templates have the wrong type."""
+    with _rejecting_wrong_types(values):
+        _claim_names(Fields.of(values))
 
 
 def with_defaults(obj: Object, gates: Collection[str] = ()) -> Object:

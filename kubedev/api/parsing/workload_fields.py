@@ -2,8 +2,8 @@
 
 The pod template itself is checked by `unknown_fields`.
 
-Custom resources, such as a RayCluster or a PyTorchJob, often gain fields in new releases. To avoid reporting those
-fields as typos, we check only a custom resource's top level and metadata, and the parts that hold a replica count.
+In a custom resource, such as a RayCluster or a PyTorchJob, we check the metadata and each level on the way from the top
+to a pod template. The names come from the operators' CRDs. Those often gain fields, so an unknown one isn't an error.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -31,6 +31,16 @@ SPECS = {
     "CronJob": "jobTemplate schedule timeZone startingDeadlineSeconds concurrencyPolicy suspend "
     "successfulJobsHistoryLimit failedJobsHistoryLimit",
     "LeaderWorkerSet": "replicas leaderWorkerTemplate rolloutStrategy startupPolicy networkConfig",
+    "JobSet": "replicatedJobs coordinator failurePolicy managedBy network startupPolicy successPolicy suspend "
+    "ttlSecondsAfterFinished volumeClaimPolicies",
+    "PyTorchJob": "pytorchReplicaSpecs runPolicy elasticPolicy nprocPerNode",
+    "TFJob": "tfReplicaSpecs runPolicy successPolicy enableDynamicWorker",
+    "MPIJob": "mpiReplicaSpecs runPolicy slotsPerWorker launcherCreationPolicy mpiImplementation "
+    "runLauncherAsWorker sshAuthMountPath",
+    "MPIJob v1": "mpiReplicaSpecs runPolicy slotsPerWorker cleanPodPolicy mainContainer",
+    "RayCluster": "headGroupSpec workerGroupSpecs authOptions autoscalerOptions enableInTreeAutoscaling "
+    "gcsFaultToleranceOptions headServiceAnnotations historyServerOptions managedBy networkPolicy rayVersion "
+    "suspend tlsOptions upgradeStrategy",
 }
 REPLICATED_JOB = "name groupName template replicas dependsOn"
 LEADER_AND_WORKERS = (
@@ -38,9 +48,10 @@ LEADER_AND_WORKERS = (
     "persistentVolumeClaimRetentionPolicy"
 )
 KUBEFLOW_ROLE = "template replicas restartPolicy"
+RAY_HEAD = "template enableIngress headService ingressOptions labels rayStartParams resources serviceType"
 RAY_WORKERS = (
     "template groupName replicas minReplicas maxReplicas numOfHosts suspend rayStartParams scaleStrategy "
-    "idleTimeoutSeconds resources labels"
+    "idleTimeoutSeconds resources labels priority"
 )
 
 
@@ -53,7 +64,7 @@ def unknown_workload_fields(kind: str, spec: Fields) -> Iterator[str]:
 def unknown_outer_fields(workload: Fields, templates: Iterable[Fields]) -> Iterator[str]:
     """Yield the path of each unknown field at the top level, in a selector or jobTemplate, or in any metadata.
 
-    `templates` are the workload's pod templates.
+    `templates` are the workload's pod templates, and a JobSet's Job templates.
     """
     spec = workload.child("spec")
     job = spec.child("jobTemplate")
@@ -82,7 +93,9 @@ def _parts(kind: str, spec: Fields) -> Iterator[tuple[Fields, str]]:
     yield spec.child("leaderWorkerTemplate"), LEADER_AND_WORKERS
     for job in spec.children("replicatedJobs"):
         yield from ((job, REPLICATED_JOB), (job.child("template").child("spec"), JOB))
+        yield job.child("template"), "metadata spec"
     for key in ("pytorchReplicaSpecs", "tfReplicaSpecs", "mpiReplicaSpecs"):
         roles = spec.child(key)
         yield from ((roles.child(role), KUBEFLOW_ROLE) for role in roles.values)
+    yield _mapping(spec, "headGroupSpec"), RAY_HEAD
     yield from ((group, RAY_WORKERS) for group in spec.children("workerGroupSpecs"))

@@ -24,6 +24,13 @@ def check_references(pods: Iterable[Pod], remarks: Remarks) -> None:
         spec = Fields.of(pod.manifest).child("spec")
         # A StatefulSet adds volumes that aren't in its template.
         volumes = {one.name for one in pod.volumes} | {one.text("name") for one in spec.children("volumes")}
+        for name in assumed_volumes(pod):
+            owner = pod.owner_references[0]
+            remarks.doubt(
+                f"{owner.kind} {owner.name} mounts the volume {go_value(name)}, which isn't in its pod template. "
+                "kubedev assumes that the operator adds it. If it doesn't, the pod can't be created."
+            )
+            volumes.add(name)
         if problems := [*_volume_problems(spec), *_container_problems(spec, volumes), *_name_problems(spec)]:
             raise DumpError(
                 f'the API server would reject a pod: The Pod "{pod.name}" is invalid: '
@@ -41,6 +48,18 @@ def check_references(pods: Iterable[Pod], remarks: Remarks) -> None:
                     f"In {key_of(pod)}, {path} is {go_value(name)}, which isn't a valid name. "
                     "No such object can exist, so the pod may never start."
                 )
+
+
+def assumed_volumes(pod: Pod) -> list[str]:
+    """Return the volumes that a Ray or MPI pod template mounts but lacks. Those operators add volumes of their own."""
+    manifest = Fields.of(pod.manifest)
+    is_plain_pod = manifest.child("metadata").has("ownerReferences")  # No operator will change it.
+    if is_plain_pod or not any(owner.kind in ("RayCluster", "MPIJob") for owner in pod.owner_references):
+        return []
+    spec = manifest.child("spec")
+    containers = (*spec.children("containers"), *spec.children("initContainers"))
+    mounted = {mount.text("name") for one in containers for mount in one.children("volumeMounts")}
+    return sorted(mounted - {volume.text("name") for volume in spec.children("volumes")} - {""})
 
 
 def _volume_problems(spec: Fields) -> Problems:

@@ -8,6 +8,7 @@ from kubedev.api.defaults import default_pod
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
 from kubedev.scheduler.queue.queued_pod import key_of
+from kubedev.tools.dump._references import assumed_volumes
 from kubedev.tools.dump.admit import template_key
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.live import CONNECT_TIMEOUT, Kubectl, KubectlError
@@ -66,9 +67,10 @@ def _send(kubectl: Kubectl, dump: Dump, pod: Pod, unapplied: Collection[str]) ->
 
 
 def _request(pod: Pod, name_is_taken: bool) -> dict[str, Any]:
-    """Return the pod's manifest, with the labels and volume claims that its controller would add."""
+    """Return the pod's manifest, with the labels and volumes that its controller would add."""
     spec = dict(pod.manifest["spec"])
     volumes = {volume["name"]: volume for volume in spec.get("volumes") or ()}
+    volumes |= {name: {"name": name, "emptyDir": {}} for name in assumed_volumes(pod)}
     for volume in pod.volumes:
         if volume.claim_name and "persistentVolumeClaim" not in volumes.get(volume.name, ()):
             volumes[volume.name] = {

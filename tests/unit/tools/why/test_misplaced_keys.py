@@ -41,7 +41,7 @@ def put(manifest, path, value):
     *parents, key = path.split(".")
     part = manifest
     for name in parents:
-        part = part[name]
+        part = part[name.removesuffix("[0]")][0] if name.endswith("[0]") else part[name]
     part[key] = value
     return manifest
 
@@ -152,3 +152,85 @@ def test_a_mount_may_name_a_claim_that_the_operator_creates(ask, command, kind, 
 def test_a_misplaced_key_is_named_in_an_operators_workload_too(ask, path):
     doubts = ask(put(operators_workload("LeaderWorkerSet", "scratch"), path, {}))
     assert sum(f" {path}," in doubt for doubt in doubts) == 1
+
+
+def custom_workload(name, **container):
+    version, kind = name.split()
+    role = {"replicas": 2, "template": template(**container)}
+    spec = {
+        "JobSet": {
+            "replicatedJobs": [{"name": "a", "template": {"metadata": {}, "spec": {"template": template()}}}]
+        },
+        "PyTorchJob": {"pytorchReplicaSpecs": {"Master": role}, "nprocPerNode": "2"},
+        "TFJob": {"tfReplicaSpecs": {"Chief": role}, "enableDynamicWorker": True},
+        "MPIJob": {"mpiReplicaSpecs": {"Launcher": role, "Worker": role}, "slotsPerWorker": 2},
+        "RayCluster": {
+            "headGroupSpec": {"template": template(**container), "serviceType": "ClusterIP"},
+            "workerGroupSpecs": [{"groupName": "gpu", "priority": 1, **role}],
+        },
+    }[kind]
+    return {"apiVersion": version, "kind": kind, "metadata": {"name": "llm"}, "spec": spec}
+
+
+JOBSET, MPI, RAY = "jobset.x-k8s.io/v1alpha2 JobSet", "kubeflow.org/v2beta1 MPIJob", "ray.io/v1 RayCluster"
+
+
+@pytest.mark.parametrize(
+    ("name", "path"),
+    [
+        (JOBSET, "spec.replicas"),
+        (JOBSET, "spec.replicatedJobs[0].template.parallelism"),
+        (JOBSET, "spec.replicatedJobs[0].template.metadata.parallelism"),
+        ("kubeflow.org/v1 PyTorchJob", "spec.Worker"),
+        ("kubeflow.org/v1 TFJob", "spec.Worker"),
+        ("kubeflow.org/v1 MPIJob", "spec.Worker"),
+        (MPI, "spec.Worker"),
+        (MPI, "spec.cleanPodPolicy"),
+        (RAY, "spec.replicas"),
+        (RAY, "spec.headGroupSpec.workerGroupSpecs"),
+    ],
+)
+def test_a_misplaced_key_in_an_operators_spec_is_named_but_not_rejected(ask, name, path):
+    manifest = custom_workload(name)
+    assert ask(manifest) == []
+    put(manifest, path, 4)
+    for command in ("why", "place"):
+        (doubt,) = ask(manifest, command)
+        assert f" {path}," in doubt
+    assert doubt in notes(manifest)
+
+
+def test_an_mpi_job_has_the_fields_of_its_version(ask):
+    assert ask(put(custom_workload("kubeflow.org/v1 MPIJob"), "spec.cleanPodPolicy", "All")) == []
+
+
+@pytest.mark.parametrize("value", [{"metadata": {"name": "weights"}}, "weights", ["weights"]])
+@pytest.mark.parametrize(
+    ("kind", "path"),
+    [
+        ("JobSet", "spec.volumeClaimPolicies"),
+        ("LeaderWorkerSet", "spec.leaderWorkerTemplate.volumeClaimTemplates"),
+    ],
+)
+def test_malformed_claims_are_rejected_by_the_tools_and_noted_by_a_cluster(ask, kind, path, value):
+    manifest = put(operators_workload(kind, "weights"), path, value)
+    assert path.rpartition(".")[2] in notes(manifest)
+    assert path in ask(manifest)
+
+
+MOUNTS = [{"name": "from-operator", "mountPath": "/data"}]
+
+
+@each_command
+@pytest.mark.parametrize("name", [MPI, RAY])
+def test_a_volume_that_the_operator_may_add_gives_one_doubt(ask, command, name):
+    (doubt,) = ask(custom_workload(name, volumeMounts=MOUNTS), command)
+    assert "from-operator" in doubt
+
+
+def test_no_volume_is_assumed_for_another_operator_or_a_plain_pod(ask):
+    owner = {"apiVersion": "ray.io/v1", "kind": "RayCluster", "name": "llm", "uid": "1"}
+    pod = {"apiVersion": "v1", "kind": "Pod", **template(volumeMounts=MOUNTS)}
+    pod["metadata"] = {"name": "head", "ownerReferences": [owner]}
+    for manifest in (pod, custom_workload("kubeflow.org/v1 TFJob", volumeMounts=MOUNTS)):
+        assert 'Not found: "from-operator"' in ask(manifest)
