@@ -8,6 +8,7 @@ import pytest
 from PIL import Image
 from playwright.sync_api import expect
 
+from kubedev.course import lab00
 from kubedev.lab.teaching.tour import Step, Tour
 from kubedev.views.drawing import Canvas, Diagram
 from kubedev.views.texts import ui_text
@@ -33,6 +34,7 @@ cluster.apply("one-gpu")""",
     "chart": "cluster.timeline().chart()",
     "playground": 'interactive(lambda policy, cpus: None, policy=["none", "best-effort", "restricted"], cpus=(1, 9))',
     "progress": "lab00.progress()",
+    "check": "def node_status(devices):\n    return 0, 0\nlab00.check(node_status)",
 }
 WINDOW, ZOOMED = {"width": 1366, "height": 5000}, {"width": 683, "height": 384}
 CELL_COMMANDS = ("b", "a", "r", "m", "x", "d", "d", "Shift+M", "j")
@@ -184,6 +186,40 @@ def test_the_feedback_on_a_wrong_answer_starts_with_a_verdict(lab):
         verdicts += feedback.locator("p > :is(b, strong):first-child").all_inner_texts()
         card.locator(".kdl-submit").press("Enter")
     assert len(set(verdicts)) == 2
+
+
+def test_only_cells_with_cards_are_rendered_while_off_screen(lab):
+    for name, value in (("setup", "auto"), ("question", "visible"), ("explorer", "visible")):
+        expect(lab.page.locator(f"cell={list(CELLS).index(name)}")).to_have_css("content-visibility", value)
+
+
+def test_a_tour_announces_only_the_heading_of_its_new_step(chromium):
+    tour = lab00.tour()
+    with chromium.new_context() as context:
+        page = context.new_page()
+        page.set_content(tour._repr_html_())
+        spoken = page.locator("[aria-live], [role=status]")
+        assert spoken.text_content() == ""
+        for move, step in ((1, 1), (1, 2), (-1, 1)):
+            page.locator(f"[data-move='{move}']").press("Enter")
+            heading = page.locator(".kdl-step-heading").nth(step).inner_text()
+            assert tour.steps[step].diagram.title in spoken.text_content()
+            assert re.findall(r"\w+", spoken.text_content()) == re.findall(r"\w+", heading)
+
+
+@pytest.mark.parametrize("cell", ["tour", "question", "explorer", "diagram", "progress", "check"])
+def test_a_cards_title_is_a_heading(lab, cell):
+    title = output(lab, cell).locator(".kdl-title:visible").first.inner_text()
+    assert output(lab, cell).get_by_role("heading").all_inner_texts() == [title]
+
+
+def test_a_reopened_form_gets_the_focus(lab):
+    root = live_diagram(lab).root
+    for _ in range(2):
+        root.get_by_role("button", name=ui_text("live.button.add-pod")).press("Enter")
+        expect(root.locator("textarea")).to_be_focused()
+        lab.page.keyboard.press("Escape")
+        expect(root.locator("textarea")).to_be_hidden()
 
 
 def brightness(element):

@@ -28,12 +28,13 @@ CELLS = [
 
 
 def step_through_tour(page, tour):
-    expect(tour.get_by_text("One GPU fails")).to_be_hidden()
+    steps = tour.locator(".kdl-steps")
+    expect(steps.get_by_text("One GPU fails")).to_be_hidden()
     tour.get_by_role("button", name="Next").click()
-    expect(tour.get_by_text("One GPU fails")).to_be_visible()
+    expect(steps.get_by_text("One GPU fails")).to_be_visible()
     expect(tour.get_by_role("button", name="Next")).to_be_disabled()
     page.keyboard.press("ArrowLeft")
-    expect(tour.get_by_text("The node has two GPUs")).to_be_visible()
+    expect(steps.get_by_text("The node has two GPUs")).to_be_visible()
 
 
 def answer_wrongly(page, question):

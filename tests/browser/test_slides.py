@@ -148,7 +148,45 @@ def test_a_presenters_keys_change_slides(chromium: Browser, six_slides: Path, si
         assert slides.press("ArrowUp", "ArrowLeft", "ArrowUp", "PageUp", "Shift+Space") == [5, 4, 3, 2, 1]
         assert slides.press("ArrowUp", "End", "ArrowDown", "Home") == [1, 6, 6, 1]
         slides.page.locator("nav button").last.click()
-        assert slides.press("Space") == [3], "the button has the focus, but Space must not also click it"
+        assert slides.press("Space") == [3], "Space must not also click the button"
+        assert slides.errors == []
+
+
+def test_enter_and_space_press_a_button_that_the_keyboard_focused(
+    chromium: Browser, six_slides: Path
+) -> None:
+    with window(chromium) as context:
+        slides = Slides(context, six_slides)
+        back, forward = slides.page.locator("nav button").all()
+        back.click()
+        assert slides.press("Space", "Enter") == [2, 2], (
+            "a presenter's keys work as they did before the click"
+        )
+        forward.focus()
+        assert slides.press("Enter", "Space") == [3, 4]
+        back.focus()
+        assert slides.press("Enter", "Space", "PageDown") == [3, 2, 3]
+        assert slides.errors == []
+
+
+@pytest.mark.parametrize("full", [False, True])
+def test_a_slide_is_announced_with_its_drawings_description(
+    chromium: Browser, tmp_path: Path, full: bool
+) -> None:
+    cells = (
+        "from kubedev.course import lab00\nlab00.tour()",
+        "from kubedev import Cluster\ncluster = Cluster(transport='memory')\n"
+        "cluster.start_plugin('nvidia.com/gpu', devices=2)\ncluster.show()",
+    )
+    with window(chromium) as context:
+        slides, descriptions = Slides(context, small_deck(tmp_path, *cells, full=full)), set()
+        status = slides.page.locator(".aria-status")
+        for _ in slides.numbers():
+            for drawing in slides.page.locator("section.present:not(.stack) svg[role=img]:visible").all():
+                descriptions.add(description := drawing.get_attribute("aria-label"))
+                expect(status).to_contain_text(description)
+                expect(status).not_to_contain_text("d0: free d0")
+        assert len(descriptions) >= 7
         assert slides.errors == []
 
 

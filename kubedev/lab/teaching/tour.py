@@ -42,11 +42,11 @@ class Tour:
             progress += f'<div role="listitem"{state}>{escape(step.label)}</div>'
         only_step = str(len(self.steps) == 1).lower()
         body = (
-            f'<div class="kdl-steps" aria-live="polite">{steps}</div><div class="kdl-tour-controls">'
+            f'<div class="kdl-steps">{steps}</div><div class="kdl-tour-controls">'
             '<button type="button" class="kdl-button" data-move="-1" aria-disabled="true">Back</button>'
             f'<div class="kdl-progress" role="list">{progress}</div>'
             f'<button type="button" class="kdl-button kdl-primary" data-move="1" aria-disabled="{only_step}">'
-            "Next</button></div>"
+            'Next</button></div><div class="kdl-spoken" role="status"></div>'
         )
         return lesson_card("tour", body, scripted=True)
 

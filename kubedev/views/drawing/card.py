@@ -25,12 +25,18 @@ _DARK_CHARTS = (
     "@media (forced-colors:active){.js-plotly-plot{mix-blend-mode:normal!important}}"
 )
 
+# JupyterLab doesn't render a cell that is off screen. Chromium then gives its hidden text, such as the feedback on
+# every choice, to a screen reader.
+_RENDERED_CELLS = ".jp-Cell:has(.kdl,.kubedev){content-visibility:visible!important}"
+
 
 @cache
 def card_style() -> str:
     """Return the style sheet of every card."""
     rules = Path(__file__).with_name("card.css").read_text("utf-8").replace("\n", "")
-    return f".kdl{{--kd-font:{FONT};--kd-mono:{MONO}}}{theme_variables()}{rules}{_DARK_CHARTS}"
+    return (
+        f".kdl{{--kd-font:{FONT};--kd-mono:{MONO}}}{theme_variables()}{rules}{_DARK_CHARTS}{_RENDERED_CELLS}"
+    )
 
 
 def compact_script() -> str:
@@ -52,7 +58,9 @@ def card_html(kind: str, body: str, attributes: str = "") -> str:
 
 def heading_html(title: str, caption: str = "") -> str:
     """Return a card's title and caption."""
-    heading = f'<div class="kdl-title">{inline_html(title)}</div>' if title else ""
+    heading = (
+        f'<div role="heading" aria-level="3" class="kdl-title">{inline_html(title)}</div>' if title else ""
+    )
     return heading + (f'<div class="kdl-caption">{block_html(caption)}</div>' if caption else "")
 
 

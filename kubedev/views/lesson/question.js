@@ -20,6 +20,8 @@ for (const choice of choices) {
   const input = choice.querySelector("input");
   input.disabled = answered;
   input.checked &&= answered;
+  // A screen reader hears of the focus before these changes, so it would call the old input selected and disabled.
+  if (!answered) input.replaceWith(input.cloneNode());
 }
 const again = choices[chosen].classList.contains("kdl-correct") ? "Clear my answer" : "Try again";
 button.textContent = answered ? again : "Check my answer";

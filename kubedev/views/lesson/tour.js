@@ -18,6 +18,9 @@ for (const shown of steps[next - move].querySelectorAll(".kdl-views > details"))
   }
 }
 steps.forEach((step, index) => step.classList.toggle("kdl-current", index === next));
+// A screen reader announces the step's number, title and caption, and not the labels in its drawing.
+const heading = [...steps[next].querySelector(".kdl-step-heading").children];
+this.querySelector(".kdl-spoken").textContent = heading.map((part) => part.innerText).join(". ");
 this.querySelectorAll(".kdl-progress > *").forEach((item, index) => {
   item.classList.toggle("kdl-reached", index <= next);
   item.setAttribute("aria-current", index === next ? "step" : "false");

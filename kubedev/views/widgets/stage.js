@@ -526,6 +526,7 @@ class StageView {
     this.form.hidden = same && !this.form.hidden;
     if (same && chosen === this.formSample) {
       this.updateSamples?.(new Map(form.samples));
+      this.form.querySelector("input, textarea").focus({ preventScroll: true });
       return this.reveal(this.form);
     }
     this.updateSamples = undefined;

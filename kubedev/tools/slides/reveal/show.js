@@ -19,7 +19,8 @@ const reveal = new Reveal(document.querySelector(".reveal"), {
   viewDistance: 2,
   scrollActivationWidth: null, // otherwise, a narrow window gets a scrolling page that our layout doesn't support
   totalTime: 60 * Number(document.body.dataset.minutes) || null, // with 0, the speaker would always be shown as late
-  plugins: [RevealNotes],
+  plugins: [RevealNotes, { id: "descriptions", init: (deck) => deck.on("ready", () => announceDescriptions(deck)) }],
+  keyboardCondition: ({ key, target }) => !(["Enter", " "].includes(key) && target.matches?.("button")),
   keyboard: {
     // Presentation remotes send the arrow keys, Space, Page Up, Page Down, F5 and Escape.
     39: () => onArrow("right"), 76: () => onArrow("right"), // Right, L
@@ -36,6 +37,28 @@ const reveal = new Reveal(document.querySelector(".reveal"), {
   },
 });
 await reveal.initialize();
+
+// Enter and Space press the button that has the focus. A click doesn't focus one, so that a presenter keeps those keys.
+document.addEventListener("mousedown", (event) => {
+  if (!event.target.closest("button")) return;
+  event.preventDefault();
+  window.focus(); // the deck may be in a frame
+});
+
+/** reveal.js announces a slide's text to screen readers. Replace each drawing's labels with its description. */
+function announceDescriptions(deck) {
+  const status = document.querySelector(".aria-status");
+  const describe = () => {
+    for (const drawing of deck.getCurrentSlide().querySelectorAll("[role=img][aria-label]")) {
+      const labels = deck.getStatusText(drawing).trim(); // only plugins get this method
+      if (labels) status.textContent = status.textContent.replace(labels, () => drawing.ariaLabel);
+    }
+    observer.takeRecords(); // ignore our own change
+  };
+  const observer = new MutationObserver(describe);
+  observer.observe(status, { childList: true });
+  describe();
+}
 
 // Navigation. The keys go through a diagram's steps before they move to another slide.
 
