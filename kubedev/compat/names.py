@@ -717,7 +717,7 @@ RENAMED: dict[str, dict[str, str]] = {
         "FOLDER": "kubedev.tools.lab_copies:WORK_FOLDER",
         "STUDENT": "DEFAULT_STUDENT_FOLDER",
         "own_labs": "prepare_work_folder",
-        "student_labs": "prepare_student_copy",
+        "student_labs": "kubedev.tools.lab_copies:prepare_student_copy",
     },
     "kubedev.tools.run": {"CELL_SECONDS": "CELL_TIMEOUT_SECONDS", "own_kernel": "new_kernel"},
     "kubedev.tools.check_plugin.observer": {"WatchedPlugin": "PluginObserver"},
