@@ -11,7 +11,7 @@ from kubedev.lab.progress_file import FILE
 from kubedev.views.texts import ui_text
 from tests.browser.cards import answer_question, cards, press, wait_for_widgets
 from tests.browser.jupyterlab import LabPage
-from tests.browser.panel import PanelPage
+from tests.browser.panel import EXECUTE, PanelPage
 from tests.browser.relay import Relay
 from tests.browser.test_classroom import SETUP, notebook, write_lab
 
@@ -44,6 +44,9 @@ def lab(chromium, lab_server, relay, tmp_path):
         lab = LabPage(context.new_page(), relayed)
         lab.open(write_lab(relayed.folder, *CELLS))
         lab.run_all()
+        wait_for_widgets(lab.page)
+        # A student's Shift+Enter runs a question again, which makes it newer than the progress card.
+        lab.page.evaluate(EXECUTE, notebook(lab, "return panel.model.cells.get(1).id"))
         wait_for_widgets(lab.page)
         notebook(lab, WATCH)
         yield lab

@@ -139,10 +139,12 @@ function render({ model, el }) {
     const parts = updated.content.querySelectorAll("[data-part]");
     el.querySelectorAll("[data-part]").forEach((part, index) => updatePart(part, parts[index], queue.length > 1));
   });
-  const stopCatchingUp = onReconnect(model.widget_manager, () => {
+  function catchUp() {
     model.send(queue[0] ?? { _id: { view, number } }); // for a number that it has seen, the kernel only redraws the card
-    if (name) send({}); // count the answers that other cards are sending again
-  });
+    if (name) send({});
+  }
+  // The progress card goes last, so that it and its download include the answers that other cards send again.
+  const stopCatchingUp = onReconnect(model.widget_manager, name ? () => setTimeout(catchUp) : catchUp);
   return () => (clearTimeout(timer), inView.disconnect(), stopCatchingUp());
 }
 
