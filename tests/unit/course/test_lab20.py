@@ -288,7 +288,15 @@ def test_ctrl_c_stops_the_saved_program_quietly(socket_folder):
     ) as process:
         process.stdout.readline()
         process.send_signal(signal.SIGINT)
-        assert b"Traceback" not in process.communicate()[1]
+        try:
+            _, errors = process.communicate(timeout=30)
+        except subprocess.TimeoutExpired:
+            # Python misses a signal that arrives just as it starts to wait for a lock. By now, it is waiting.
+            process.send_signal(signal.SIGINT)
+            _, errors = process.communicate(timeout=30)
+        finally:
+            process.kill()
+    assert b"Traceback" not in errors
     assert process.returncode == 0
     assert list(socket_folder.iterdir()) == []
 
