@@ -151,13 +151,11 @@ def _signs_of_use(folder: Path, expected: dict[str, str]) -> list[str]:
         name = file.relative_to(folder).as_posix()
         if file.name in (str(STUDENT_MARKER), FINGERPRINTS_FILE, ".DS_Store"):
             continue
-        was_run = file.parent == folder and _has_outputs(
-            file
-        )  # In a subfolder, a new copy keeps outputs too.
+        # Notebooks in subfolders are copied with their outputs, so those outputs aren't a sign of use.
+        was_run = file.parent == folder and _has_outputs(file)
         if was_run or name not in expected or fingerprint(file) != expected[name]:
-            found.add(
-                re.sub(r"((?:^|/)\.[^/]+/).*", r"\1", name)
-            )  # Name a hidden folder instead of its files.
+            # Name a hidden folder, such as .ipynb_checkpoints/, instead of each file in it.
+            found.add(re.sub(r"((?:^|/)\.[^/]+/).*", r"\1", name))
     return sorted(found, key=lambda name: (name != progress_file.FILE.name, name))
 
 

@@ -62,7 +62,8 @@ class PodGroup:
         manifest = {**self.template.values, "metadata": pod_metadata}
         try:
             claims = _claim_names(owner)
-        except FieldError:  # Only a prediction rejects malformed claims, so that old programs still run.
+        except FieldError:
+            # Old programs must still run, so only `why -f` and `place` reject malformed claims.
             claims = []
         if claims:  # Add their volumes without a source, so that mounts are valid.
             spec = self.template.child("spec")

@@ -53,7 +53,8 @@ def check_references(pods: Iterable[Pod], remarks: Remarks) -> None:
 def assumed_volumes(pod: Pod) -> list[str]:
     """Return the volumes that a Ray or MPI pod template mounts but lacks. Those operators add volumes of their own."""
     manifest = Fields.of(pod.manifest)
-    is_plain_pod = manifest.child("metadata").has("ownerReferences")  # No operator will change it.
+    # A manifest that names its own owners was given as a Pod, so no operator will add to it.
+    is_plain_pod = manifest.child("metadata").has("ownerReferences")
     if is_plain_pod or not any(owner.kind in ("RayCluster", "MPIJob") for owner in pod.owner_references):
         return []
     spec = manifest.child("spec")

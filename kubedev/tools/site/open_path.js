@@ -11,13 +11,13 @@
     clearInterval(timer);
     const { commands, restored, shell } = window.jupyterapp;
     await restored;
-    // All browser tabs share one saved layout. Save that of the tab in use, so that a reload brings its own labs back.
+    // All browser tabs share one saved layout. Save the active tab's layout, so that reloading it restores its own labs.
     addEventListener("focus", () => shell.layoutModified.emit());
     if (!paths.length) return;
     const notebooks = [...shell.widgets("main")].filter((widget) => widget.context?.path.endsWith(".ipynb"));
     const linked = [];
     for (const path of paths) linked.push((await commands.execute("docmanager:open", { path }))?.context);
-    // Another tab may be working on the other notebooks, so close them before this one saves over its work.
+    // Close the other notebooks, because autosaving them could overwrite the reader's work in another tab.
     for (const notebook of notebooks) if (!linked.includes(notebook.context)) notebook.dispose();
   }, 100);
 }

@@ -20,7 +20,7 @@ for (const choice of choices) {
   const input = choice.querySelector("input");
   input.disabled = answered;
   input.checked &&= answered;
-  // A screen reader hears of the focus before these changes, so it would call the old input selected and disabled.
+  // Use a new input, because a screen reader would still announce the old one as selected and disabled.
   if (!answered) input.replaceWith(input.cloneNode());
 }
 const again = choices[chosen].classList.contains("kdl-correct") ? "Clear my answer" : "Try again";

@@ -40,9 +40,8 @@ class CardWidget(anywidget.AnyWidget):
         message, download = dict(content), None
         id_ = message.pop("_id", None)
         last_number, last_download = self._handled.get(id_ and id_["view"], (0, None))
-        if (
-            id_ and id_["number"] <= last_number
-        ):  # The page has reconnected, and may have missed both of these.
+        if id_ and id_["number"] <= last_number:
+            # The page repeats a message after it reconnects, because it may have missed the redraw or the reply.
             self.send_state("html")
             self.send({"done": True, "download": last_download, "_id": id_})
             return

@@ -102,7 +102,7 @@ function showPictures(manager, shouldReplace) {
 
 /**
  * Call `catchUp` whenever the connection comes back, until the kernel restarts. Return a function that stops this.
- * ipywidgets fetches all states at the same time, which can fail or overwrite a newer state, so call it again after that.
+ * ipywidgets then fetches every widget's state, which may overwrite a newer one, so call `catchUp` again after that.
  */
 function onReconnect(manager, catchUp) {
   const session = manager?.context?.sessionContext;
