@@ -6,13 +6,15 @@ Progress is based on the first answer to each question and the best result of ea
 import json
 import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 from uuid import uuid4
 
-from kubedev.console import read_file
+from kubedev.console import current_directory_exists, read_file
+from kubedev.lab._answer_store import PROGRESS_KEY as PROGRESS_KEY
+from kubedev.lab._answer_store import Answers, AnswerStore
 
 __all__ = ["FILE", "load_answer", "running_cell_key", "save_answer", "save_check", "save_prediction"]
 
@@ -23,49 +25,78 @@ The file is a JSON object with one entry for each answered question. An extra en
 were answered correctly and which exercises have passed. `labs/docs/results.md` describes the other entries.
 """
 
-PROGRESS_KEY = "progress"
 STUDENT_KEY = "student"
 
 SHIPPED_LABS = Path(__file__).parents[1] / "labs"
 """The folder with the original lab notebooks. It only exists if kubedev was installed from a wheel."""
 
+_stores: dict[tuple[Path, Path], AnswerStore] = {}
+
+
+def store() -> AnswerStore:
+    """Return the store for the current folder's file."""
+    location = FILE.absolute() if current_directory_exists() else FILE
+    return _stores.setdefault((FILE, location), AnswerStore(FILE))
+
 
 def load_answer(question: str) -> dict[str, Any]:
     """Return the saved answer to a question as a dict, such as `{"answer": "4 GPUs"}`, or `{}` if none was saved."""
-    found = _load().get(question)
-    return found if isinstance(found, dict) else {}
+    return _entry(store().load(), question)
 
 
 def save_answer(question: str, chosen: Mapping[str, Any]) -> None:
     """Save the answer to a question."""
-    _save({**_load(), question: dict(chosen)})
+    entry = dict(chosen)
+    store().save(lambda saved: {**saved, question: dict(entry)})
 
 
-def update_entry(key: str, **fields: object) -> None:
-    """Set some fields of an entry, and keep its other fields."""
-    entry = load_answer(key)
-    if entry != entry | fields:
-        save_answer(key, entry | fields)
+def update_entry(key: str, *, unless_passed: Sequence[str] = (), **fields: object) -> None:
+    """Set some fields of an entry, and keep its other fields. Do nothing if a check in `unless_passed` has passed."""
+    store().save(lambda saved: saved if _any_passed(saved, unless_passed) else _updated(saved, key, fields))
+
+
+def add_seed(key: str, seed: int) -> None:
+    """Add a seed to those with which a scenario was solved."""
+
+    def add(saved: Answers) -> Answers:
+        seeds = _entry(saved, key).get("seeds")
+        seeds = seeds if isinstance(seeds, list) else []
+        return saved if seed in seeds else _updated(saved, key, {"seeds": [*seeds, seed]})
+
+    store().save(add)
 
 
 def load_result(key: str) -> bool | None:
     """Return whether a first answer was correct or a check has passed, or None if there was no attempt."""
-    result: bool | None = _load().get(PROGRESS_KEY, {}).get(key)
+    result: bool | None = load_answer(PROGRESS_KEY).get(key)
     return result
 
 
 def load_with_id() -> dict[str, Any]:
     """Return the whole file to hand in. It gets a random ID, by which a report notices a file that was sent twice."""
-    saved = _load()
-    student = {"id": uuid4().hex, "name": ""} | load_answer(STUDENT_KEY)
-    update_entry(STUDENT_KEY, **student)
-    return {PROGRESS_KEY: {}, **saved, STUDENT_KEY: student}
+    defaults = {"id": uuid4().hex, "name": ""}
+
+    def add_id(saved: Answers) -> Answers:
+        return {**saved, STUDENT_KEY: defaults | _entry(saved, STUDENT_KEY)}
+
+    store().save(add_id)
+    return {PROGRESS_KEY: {}, **add_id(store().load())}
 
 
 def save_prediction(question: str, correct: bool) -> None:
     """Save whether the answer to a question was correct. Only the first answer to each question counts."""
-    saved = _load()
-    _save({**saved, PROGRESS_KEY: {question: correct, **saved.get(PROGRESS_KEY, {})}})
+    store().save(lambda saved: _with_prediction(saved, question, correct))
+
+
+def save_first_answer(question: str, label: str, correct: bool, *, unless_passed: Sequence[str] = ()) -> None:
+    """Save an answer as the first one, unless the question already has one or a check in `unless_passed` has passed."""
+
+    def add(saved: Answers) -> Answers:
+        if _entry(saved, PROGRESS_KEY).get(question) is not None or _any_passed(saved, unless_passed):
+            return saved
+        return _with_prediction(_updated(saved, question, {"first": label}), question, correct)
+
+    store().save(add)
 
 
 def save_check(key: str, passed: bool) -> None:
@@ -73,10 +104,10 @@ def save_check(key: str, passed: bool) -> None:
 
     `key` identifies the check in the file. If it is empty, nothing is saved.
     """
-    saved = _load()
-    progress = saved.get(PROGRESS_KEY, {})
-    if key and progress.get(key) is not True:
-        _save({**saved, PROGRESS_KEY: {**progress, key: passed}})
+    if key:
+        store().save(
+            lambda saved: saved if _any_passed(saved, [key]) else _updated(saved, PROGRESS_KEY, {key: passed})
+        )
 
 
 def is_lost_on_reload() -> bool:
@@ -116,33 +147,18 @@ def _find_notebook(cell_id: str, code: str) -> str:
     return ""
 
 
-def _load() -> dict[str, Any]:
-    try:
-        saved = json.loads(read_file(FILE))
-    except (OSError, ValueError):
-        return {}
-    if not isinstance(saved, dict):
-        return {}
-    return saved if isinstance(saved.get(PROGRESS_KEY, {}), dict) else {**saved, PROGRESS_KEY: {}}
+def _entry(saved: Answers, key: str) -> dict[str, Any]:
+    found = saved.get(key)
+    return found if isinstance(found, dict) else {}
 
 
-def _save(values: Mapping[str, Any]) -> None:
-    with suppress(OSError):  # In a read-only folder, answers just aren't saved.
-        text = json.dumps(values, indent=1)
-        if not FILE.is_file() or FILE.is_symlink():
-            FILE.write_text(text, "utf-8")
-            return
-        # Another notebook's kernel must never read half a file, because it would then save over all of the answers.
-        if sys.platform == "emscripten":
-            # JupyterLite stores a file whole when it's closed. Pad the text, because truncate() corrupts the file.
-            with FILE.open("r+b") as file:
-                length = len(file.read())
-                file.seek(0)
-                file.write(text.encode().ljust(length))
-            return
-        draft = FILE.with_name(f"{FILE.name}.{os.getpid()}")
-        try:
-            draft.write_text(text, "utf-8")
-            draft.replace(FILE)
-        finally:
-            draft.unlink(missing_ok=True)
+def _updated(saved: Answers, key: str, fields: Mapping[str, object]) -> Answers:
+    return {**saved, key: {**_entry(saved, key), **fields}}
+
+
+def _with_prediction(saved: Answers, question: str, correct: bool) -> Answers:
+    return {**saved, PROGRESS_KEY: {question: correct, **_entry(saved, PROGRESS_KEY)}}
+
+
+def _any_passed(saved: Answers, checks: Sequence[str]) -> bool:
+    return any(_entry(saved, PROGRESS_KEY).get(key) is True for key in checks)

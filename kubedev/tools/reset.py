@@ -1,14 +1,14 @@
 """`kubedev reset`: restore the original labs and delete the saved answers."""
 
-import json
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from kubedev.console import Parser, describe_error, escape_control_chars, read_file
+from kubedev.console import Parser, describe_error, escape_control_chars
+from kubedev.lab._answer_store import Answers, AnswerStore
 from kubedev.lab.progress_file import FILE, PROGRESS_KEY
-from kubedev.tools.lab_copies import prepare_work_folder
+from kubedev.tools.lab_copies import _differs, prepare_work_folder
 from kubedev.tools.notebooks import UnknownLabError, all_notebooks, atomic_write, find, original
 from kubedev.views.texts import ui_text
 
@@ -32,6 +32,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         others = sorted(one.name for one in folder.glob("[!.]*.ipynb") if one not in notebooks)
         if others and not options.labs:
             print(escape_control_chars(ui_text("reset.left-alone", names=", ".join(others))))
+        if edited := [notebook.name for notebook in notebooks if _differs(notebook, texts[notebook] or "")]:
+            print(escape_control_chars(ui_text("reset.edited", names=", ".join(edited))))
         names = ", ".join(notebook.stem for notebook in notebooks)
         if not (options.yes or _confirm(ui_text("reset.ask", names=names, folder=folder))):
             print(ui_text("reset.kept"))
@@ -40,10 +42,10 @@ def main(argv: Sequence[str] | None = None) -> int:
             with atomic_write(notebook) as temp_file:
                 temp_file.write_text(texts[notebook] or "", "utf-8")
         prepare_work_folder(upgrade=False)  # Record that the restored notebooks are up to date.
-        delete_answers(folder / FILE, [notebook.name[:2] for notebook in notebooks])
+        deleted = delete_answers(folder / FILE, [notebook.name[:2] for notebook in notebooks])
     except (UnknownLabError, OSError) as error:
         parser.error(describe_error(error))
-    print(ui_text("reset.done", count=len(notebooks)))
+    print(ui_text("reset.done" if deleted else "reset.answers-kept", count=len(notebooks), file=FILE))
     return 0
 
 
@@ -56,14 +58,19 @@ def _confirm(question: str) -> bool:
     return False
 
 
-def delete_answers(file: Path, labs: Sequence[str]) -> None:
-    """Delete the saved answers and progress of some labs from `file`. `labs` has their two-digit numbers."""
-    try:
-        saved = json.loads(read_file(file))
-    except (OSError, ValueError):
-        return
-    progress = saved.pop(PROGRESS_KEY, {})
-    remaining = {key: value for key, value in saved.items() if key[:2] not in labs}
-    remaining[PROGRESS_KEY] = {key: value for key, value in progress.items() if key[:2] not in labs}
-    with atomic_write(file) as temp_file:
-        temp_file.write_text(json.dumps(remaining, indent=1), "utf-8")
+def delete_answers(file: Path, labs: Sequence[str]) -> bool:
+    """Delete the saved answers and progress of some labs from `file`. `labs` has their two-digit numbers.
+
+    Return False, and leave the file alone, if it is damaged or can't be read.
+    """
+
+    def without_labs(entries: Answers) -> Answers:
+        return {key: value for key, value in entries.items() if key[:2] not in labs}
+
+    store = AnswerStore(file)
+    if not store.load():
+        return not (store.read_error or store.is_damaged)
+    store.save(lambda saved: {**without_labs(saved), PROGRESS_KEY: without_labs(saved.get(PROGRESS_KEY, {}))})
+    if store.save_error:
+        raise store.save_error
+    return True

@@ -287,11 +287,10 @@ class Incident:
 
     def _save_diagnosis(self, correct: bool, answer: str) -> bool:
         """Save a first diagnosis, unless the debrief has given it away. Return whether it was saved."""
-        key = f"19:diagnose:{self.name}"
-        if progress_file.load_result(key) is not None or progress_file.load_result(f"19:{self.name}-check"):
+        key, check = f"19:diagnose:{self.name}", f"19:{self.name}-check"
+        if progress_file.load_result(key) is not None or progress_file.load_result(check):
             return False
-        progress_file.update_entry(key, first=answer)
-        progress_file.save_prediction(key, correct)
+        progress_file.save_first_answer(key, answer, correct, unless_passed=[check])
         return True
 
     def close(self, cluster: Cluster) -> str:

@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from html import escape
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -39,6 +39,7 @@ class ProgressCard:
 
     def _read(self) -> None:
         self._progress = progress_file.load_answer(progress_file.PROGRESS_KEY)
+        self._warnings = list(_saving_warnings())
         self._excused = self._lab.excused(self._progress, progress_file.load_answer)
         self._left = [] if self._excused else self._lab.unfinished(self._progress)
         self._stages = {lab.number: self._stage(lab) for lab in self._labs}
@@ -153,6 +154,9 @@ class ProgressCard:
         )
         if progress_file.is_lost_on_reload():
             hand_in += f'<div class="kdl-error">{escape(ui_text("site.not-saved"))}</div>'
+        warnings = "".join(
+            f'<div class="kdl-error" role="alert">{escape(text)}</div>' for text in self._warnings
+        )
         title, caption = self._heading()
         return lesson_card(
             "progress",
@@ -160,19 +164,19 @@ class ProgressCard:
             f'<div class="kdl-overview"><div data-part="drawing">{course.drawing_html()}{course.other_views_html()}'
             f'</div><div class="kdl-side"><div class="kdl-box" data-part="lab">{self._lab_html()}</div>'
             f'<div class="kdl-box kdl-next" data-part="next">{self._next_step_html()}</div></div></div>'
-            f'<div class="kdl-hand-in">{hand_in}</div>',
+            f'<div class="kdl-hand-in">{hand_in}</div><div data-part="warnings">{warnings}</div>',
         )
 
     def _receive(self, message: Mapping[str, Any]) -> tuple[str, str] | None:
         if "name" in message:
             name = " ".join(str(message["name"]).split())[:_MAX_NAME_LENGTH]
             progress_file.update_entry(progress_file.STUDENT_KEY, name=name)
-        self._read()
+        results = progress_file.load_with_id() if message.get("download") else None
+        self._read()  # A download also saves, so it can change the warnings.
         if self._widget is not None:
             self._widget.html = self._html(live=True)
-        if not message.get("download"):
+        if results is None:
             return None
-        results = progress_file.load_with_id()
         student = results[progress_file.STUDENT_KEY]
         words = re.findall(r"\w+", f"{student['name']} {str(student['id'])[:6]}".lower())
         return f"kubedev-results-{'-'.join(words)}.json", json.dumps(results, indent=1)
@@ -184,7 +188,20 @@ class ProgressCard:
         return self._widget.bundle(self._html(live=False), repr(self))
 
     def __repr__(self) -> str:
-        return "\n".join(filter(None, [*self._heading(), *self._totals()]))
+        return "\n".join(filter(None, [*self._heading(), *self._totals(), *self._warnings]))
+
+
+def _saving_warnings() -> Iterator[str]:
+    """Say what went wrong when the answers were last read or saved."""
+    store = progress_file.store()
+    if error := store.read_error:
+        yield ui_text("answers.unreadable", file=store.file, problem=error.strerror or error)
+    if error := store.save_error:
+        yield ui_text("answers.unsaved", problem=error.strerror or error)
+    if store.is_damaged:
+        yield ui_text("answers.damaged", file=store.file)
+    elif copies := store.damaged_copies():
+        yield ui_text("answers.started-over", names=", ".join(copies))
 
 
 def _link(target: str, text: str, classes: str = "") -> str:

@@ -230,9 +230,7 @@ class Lesson:
         if not changed:
             self._scenario_clusters[cluster] = replace(start, steps=_count_steps(cluster))
         if result.passed and start.seed is not None:
-            key = self._check_key(start.name)
-            seeds = progress_file.load_answer(key).get("seeds", [])
-            progress_file.update_entry(key, seeds=list(dict.fromkeys([*seeds, start.seed])))
+            progress_file.add_seed(self._check_key(start.name), start.seed)
         if result.passed and scenario.after_pass:
             result = replace(result, after_pass=scenario.after_pass(cluster))
         return self._finish(start.name, result, lambda: typed_source(scenario.solution), changed=changed)
@@ -254,10 +252,9 @@ class Lesson:
         """
         key = self._check_key(name)
         is_attempt = result.status != "unfinished"  # Running the unedited starter code doesn't count.
-        same = (name, self.predecessors.get(name, name))
-        passed_before = any(progress_file.load_result(self._check_key(each)) for each in same)
-        if result.passed and self.added_later and not passed_before:
-            progress_file.update_entry(key, lab_had=sorted(self.added_later))
+        if result.passed and self.added_later:
+            same = (key, self._check_key(self.predecessors.get(name, name)))
+            progress_file.update_entry(key, unless_passed=same, lab_had=sorted(self.added_later))
         if is_attempt:
             progress_file.save_check(key, result.passed)
         if hides_solutions():
@@ -318,9 +315,8 @@ def _count_steps(cluster: Any) -> int:
 
 def _record_opened(key: str) -> None:
     """Record that the student opened the solution. Comparing with it after a pass doesn't count."""
-    if not progress_file.load_result(key):
-        progress_file.save_check(key, False)
-        progress_file.update_entry(key, solution_opened=True)
+    progress_file.save_check(key, False)
+    progress_file.update_entry(key, unless_passed=[key], solution_opened=True)
 
 
 def _with_after_pass(result: CheckResult, show: Callable[[Any], Any] | None, answer: Any) -> CheckResult:

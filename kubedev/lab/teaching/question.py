@@ -108,10 +108,8 @@ class AskedQuestion:
             labels = ", ".join(repr(strip_markup(candidate.label)) for candidate in question.choices)
             raise ValueError(f"unknown choice {label!r} (choose from {labels})")
         is_correct = choice is question.correct
-        if progress_file.load_result(self.key) is None:
-            progress_file.update_entry(self.key, first=choice.label)
+        progress_file.save_first_answer(self.key, choice.label, is_correct)
         progress_file.update_entry(self.key, answer=choice.label)
-        progress_file.save_prediction(self.key, is_correct)
         self._chosen = question.choices.index(choice)
         if self._widget is not None:
             self._widget.html = self._answered_html()

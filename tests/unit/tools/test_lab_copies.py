@@ -499,3 +499,32 @@ def test_a_leftover_notebook_is_not_said_to_lack_the_instructors_changes(handout
     shutil.copyfile(own / FIRST, own / "91-later.ipynb")
     left_out, used = (re.findall(r"[\w-]+\.ipynb", line) for line in copy_only(capsys).splitlines())
     assert (left_out, used) == ([FIRST, "91-later.ipynb"], [SECOND, "90-own.ipynb"])
+
+
+def test_the_advice_to_add_mine_leads_to_the_same_folder(packaged, tmp_path, capsys):
+    edit(prepare_work_folder() / FIRST)
+    note = copy_only(capsys)
+    assert "--mine" in note
+    assert "--student --mine" not in note, "that command makes another folder"
+    copy_only(capsys, "--mine")
+    assert sources(tmp_path / "class" / FIRST) == ["v1 # mine"]
+
+
+def test_reset_names_the_edited_labs_before_it_asks(packaged, capsys, monkeypatch):
+    folder, printed = prepare_work_folder(), []
+    mine = edit(folder / FIRST)
+    run_and_save(folder / SECOND)
+    monkeypatch.setattr(reset, "_confirm", lambda _: printed.append(capsys.readouterr().out))
+    assert (reset.main([]), reset.main(["01"])) == (1, 1)
+    assert [re.findall(r"[\w-]+\.ipynb", text) for text in printed] == [[FIRST], []]
+    assert (folder / FIRST).read_bytes() == mine
+
+
+def test_reset_names_a_file_of_answers_that_it_cannot_read(packaged, capsys):
+    file = prepare_work_folder() / FILE
+    assert reset.main(["--yes"]) == 0
+    assert FILE.name not in capsys.readouterr().out
+    file.write_bytes(b'{"progress": {"00')
+    assert reset.main(["--yes"]) == 0
+    assert FILE.name in capsys.readouterr().out
+    assert file.read_bytes() == b'{"progress": {"00'
