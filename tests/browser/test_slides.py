@@ -166,6 +166,25 @@ def test_enter_and_space_press_a_button_that_the_keyboard_focused(
         assert slides.press("Enter", "Space") == [3, 4]
         back.focus()
         assert slides.press("Enter", "Space", "PageDown") == [3, 2, 3]
+        forward.focus()
+        assert slides.press("Shift+Space") == [2]
+        assert slides.errors == []
+
+
+def test_a_click_on_a_button_takes_the_keys_from_a_diagrams_slider(chromium: Browser, tmp_path: Path) -> None:
+    cell = (
+        "from kubedev import Cluster\ncluster = Cluster(transport='memory')\n"
+        "cluster.start_plugin('nvidia.com/gpu', devices=2)\ncluster.apply('two-gpus')\ncluster.show()"
+    )
+    with window(chromium) as context:
+        slides = Slides(context, small_deck(tmp_path, cell, full=True))
+        slides.to_picture()
+        slides.page.locator("section.present.page .kd-steps input").click()
+        start = slides.at
+        slides.page.locator("nav button").last.click()
+        for steps, key in ((2, "Space"), (3, "PageDown"), (2, "Shift+Space")):
+            slides.press(key)
+            assert slides.at == start + steps
         assert slides.errors == []
 
 

@@ -20,7 +20,7 @@ const reveal = new Reveal(document.querySelector(".reveal"), {
   scrollActivationWidth: null, // otherwise, a narrow window gets a scrolling page that our layout doesn't support
   totalTime: 60 * Number(document.body.dataset.minutes) || null, // with 0, the speaker would always be shown as late
   plugins: [RevealNotes, { id: "descriptions", init: (deck) => deck.on("ready", () => announceDescriptions(deck)) }],
-  keyboardCondition: ({ key, target }) => !(["Enter", " "].includes(key) && target.matches?.("button")),
+  keyboardCondition: ({ key, shiftKey, target }) => shiftKey || !(["Enter", " "].includes(key) && target.matches?.("button")),
   keyboard: {
     // Presentation remotes send the arrow keys, Space, Page Up, Page Down, F5 and Escape.
     39: () => onArrow("right"), 76: () => onArrow("right"), // Right, L
@@ -42,6 +42,7 @@ await reveal.initialize();
 document.addEventListener("mousedown", (event) => {
   if (!event.target.closest("button")) return;
   event.preventDefault();
+  document.activeElement?.blur(); // otherwise, a diagram's slider would keep the keys
   window.focus(); // the deck may be in a frame
 });
 
