@@ -27,16 +27,16 @@ def node(number, release):
     )
 
 
-def pod_spec():
+def pod_spec(**container):
     resources = {"requests": {"cpu": "4", "memory": "16Gi"}, "limits": {GPU: "1"}}
     return {
         "restartPolicy": "Never",
-        "containers": [{"name": "main", "image": "trainer", "resources": resources}],
+        "containers": [{"name": "main", "image": "trainer", "resources": resources, **container}],
     }
 
 
-def write_job(path, pods):
-    job = {"parallelism": pods, "completions": pods, "template": {"spec": pod_spec()}}
+def write_job(path, pods, **container):
+    job = {"parallelism": pods, "completions": pods, "template": {"spec": pod_spec(**container)}}
     job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "trainer"}, "spec": job}
     path.write_text(json.dumps(job), "utf-8")
 
@@ -121,3 +121,21 @@ def test_pods_that_differ_and_do_not_fit_take_linear_time(benchmark, measure, tm
 
     many = benchmark.pedantic(seconds, args=(10_000,), rounds=1)
     measure("place: 10,000 pods that don't fit", many, Baseline("1,000 pods", seconds(1_000)), at_most=12)
+
+
+@pytest.mark.benchmark(group="place")
+def test_equal_pods_that_do_not_fit_are_as_fast_with_a_large_template(benchmark, measure, tmp_path):
+    if benchmark.disabled:
+        pytest.skip("only runs with --benchmark-enable")
+    dump, job = tmp_path / "dump.json", tmp_path / "job.json"
+    dump.write_text(json.dumps(node(0, "v1.34.3")), "utf-8")
+
+    def seconds(variables):
+        write_job(job, 10_000, env=[{"name": f"SETTING_{n}", "value": "on"} for n in range(variables)])
+        cost = run_python("-m", "kubedev", "place", str(dump), "-f", str(job), "--json")
+        assert cost.code == 1
+        return cost.seconds
+
+    large = benchmark.pedantic(seconds, args=(40,), rounds=1)
+    label = "place: 10,000 equal pods with 40 environment variables that don't fit"
+    measure(label, large, Baseline("no environment variables", seconds(0)), at_most=1.5)

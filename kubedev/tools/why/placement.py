@@ -187,12 +187,14 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
     existing_with_same_name = {key: node for key, node in running if key in new_keys}
     first_replicas = _long_runs(pods)
     ranking = None
+    failed: Pod | None = None
     for pod in _in_scheduling_order(pods, placed):
         key, first_replica = key_of(pod), first_replicas.get(id(pod))
         if ranking is None or ranking.pod is not first_replica:
             resource_names.update(dict.fromkeys(amounts_by_name(compute_pod_resource_request(pod))))
             ranking = Ranking(view, pod) if first_replica is pod else None
-        failed = unschedulable.get(_replica_key(pod)) if unschedulable else None
+        if failed is None or not differ_only_in_name(failed, pod):  # comparing is faster than making a key
+            failed = unschedulable.get(_replica_key(pod)) if unschedulable else None
         if failed is pod:
             continue  # nothing has changed since its last attempt
         unscheduled_messages.pop(key, None)
