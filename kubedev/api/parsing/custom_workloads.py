@@ -12,6 +12,7 @@ from typing import Any
 
 from kubedev.api.field_reader import FieldError, Fields, expected
 from kubedev.api.immutable import replace
+from kubedev.api.names import label_value_problems, qualified_name_problems
 from kubedev.api.objects import DEFAULT_NAMESPACE, OwnerReference, Pod
 from kubedev.api.parsing.workload_fields import unknown_outer_fields, unknown_workload_fields
 
@@ -27,6 +28,8 @@ __all__ = [
 ]
 
 JOBSET, LWS, KUBEFLOW = "jobset.sigs.k8s.io", "leaderworkerset.sigs.k8s.io", "training.kubeflow.org"
+_RAY_DEFAULTS = {"app.kubernetes.io/name": "kuberay", "app.kubernetes.io/created-by": "kuberay-operator"}
+"""The labels that KubeRay adds unless the template or the group sets them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,10 +56,11 @@ class PodGroup:
         """Return the template as a pod named after the group. `owner` is the custom resource. Raises FieldError."""
         metadata = owner.child("metadata")
         template_metadata = self.template.child("metadata")
+        defaults = _RAY_DEFAULTS if owner.text("kind") == "RayCluster" else {}
         pod_metadata = {
             "name": self.name,
             "namespace": metadata.text("namespace", DEFAULT_NAMESPACE),
-            "labels": {**template_metadata.text_map("labels"), **self.labels},
+            "labels": {**defaults, **template_metadata.text_map("labels"), **self.labels},
             "annotations": template_metadata.text_map("annotations"),
         }
         manifest = {**self.template.values, "metadata": pod_metadata}
@@ -147,11 +151,25 @@ def _kubeflow_job(key: str) -> Callable[[str, Fields], Iterator[PodGroup]]:
     return groups
 
 
-def _ray_cluster(name: str, spec: Fields) -> Iterator[PodGroup]:
-    def labels(node_type: str, group: str) -> dict[str, str]:
-        return {"ray.io/cluster": name, "ray.io/node-type": node_type, "ray.io/group": group}
+def _valid_labels(group: Fields) -> dict[str, str]:
+    """Return a Ray group's valid `labels`. The others aren't an error, because old programs must still run."""
+    labels = group.values.get("labels")
+    return {
+        key: value
+        for key, value in (labels.items() if isinstance(labels, Mapping) else ())
+        if isinstance(key, str) and isinstance(value, str)
+        if not qualified_name_problems(key) and not label_value_problems(value)
+    }
 
-    yield PodGroup(f"{name}-head", spec.child("headGroupSpec").child("template"), labels("head", "headgroup"))
+
+def _ray_cluster(name: str, spec: Fields) -> Iterator[PodGroup]:
+    def labels(group: Fields, node_type: str, group_name: str) -> dict[str, str]:
+        """A group's labels override its template's, but not these three. Go: `mergeLabels` and `labelPod`."""
+        fixed = {"ray.io/cluster": name, "ray.io/node-type": node_type, "ray.io/group": group_name}
+        return _valid_labels(group) | fixed
+
+    head = spec.child("headGroupSpec")
+    yield PodGroup(f"{name}-head", head.child("template"), labels(head, "head", "headgroup"))
     for group in spec.children("workerGroupSpecs"):
         replicas = max(_read_count(group, "replicas", 0), _read_count(group, "minReplicas", 0))
         replicas = (
@@ -160,7 +178,10 @@ def _ray_cluster(name: str, spec: Fields) -> Iterator[PodGroup]:
         indexes = {"worker": range(replicas * _read_count(group, "numOfHosts"))}
         group_name = group.text("groupName")
         yield PodGroup(
-            f"{name}-{group_name}-worker", group.child("template"), labels("worker", group_name), indexes
+            f"{name}-{group_name}-worker",
+            group.child("template"),
+            labels(group, "worker", group_name),
+            indexes,
         )
 
 
@@ -186,7 +207,14 @@ def pod_groups(values: Mapping[str, Any]) -> list[PodGroup]:
     groups = list(expand(fields.child("metadata").text("name"), fields.child("spec")))
     if not groups:
         raise FieldError("spec", "Required value: it has no pod templates")
+    if (fields.text("apiVersion"), fields.text("kind")) == ("kubeflow.org/v2beta1", "MPIJob"):
+        return [replace(group, labels=_without_replica_type(group.labels)) for group in groups]
     return groups
+
+
+def _without_replica_type(labels: Mapping[str, str]) -> dict[str, str]:
+    """Remove the label that Kubeflow's training operator adds, but its MPI operator doesn't."""
+    return {key: value for key, value in labels.items() if key != f"{KUBEFLOW}/replica-type"}
 
 
 def is_suspended(values: Mapping[str, Any]) -> bool:
@@ -219,6 +247,10 @@ def unmodeled_placement(values: Mapping[str, Any]) -> Iterator[str]:
         yield "claims from volumeClaimTemplates"
     if fields.text("kind") == "JobSet" and spec.values.get("volumeClaimPolicies"):
         yield "claims from volumeClaimPolicies"
+    if fields.text("kind") == "RayCluster":
+        for group in (spec.child("headGroupSpec"), *spec.children("workerGroupSpecs")):
+            if group.has("labels") and group.values["labels"] != _valid_labels(group):
+                yield f"invalid labels in {group.path_of('labels')}"
     yield from (f"the unknown field {path}" for path in _unknown_fields(fields))
 
 

@@ -47,6 +47,11 @@ LEADER_AND_WORKERS = (
     "leaderTemplate workerTemplate size restartPolicy subGroupPolicy volumeClaimTemplates "
     "persistentVolumeClaimRetentionPolicy"
 )
+_KUBEFLOW_ROLES = {
+    "pytorchReplicaSpecs": "master worker",
+    "tfReplicaSpecs": "chief master ps worker evaluator",
+    "mpiReplicaSpecs": "Launcher Worker",
+}
 KUBEFLOW_ROLE = "template replicas restartPolicy"
 RAY_HEAD = "template enableIngress headService ingressOptions labels rayStartParams resources serviceType"
 RAY_WORKERS = (
@@ -59,6 +64,12 @@ def unknown_workload_fields(kind: str, spec: Fields) -> Iterator[str]:
     """Yield the path of each field in a workload's spec that kubedev doesn't know."""
     for part, known in _parts(kind, spec):
         yield from (part.path_of(str(key)) for key in part.values if key not in known.split())
+    for key, known in _KUBEFLOW_ROLES.items():
+        roles = spec.child(key)
+        for role in map(str, roles.values):
+            # Only an MPIJob's roles are case-sensitive. Go: `setTypeNameToCamelCase`.
+            if (role if key == "mpiReplicaSpecs" else role.lower()) not in known.split():
+                yield roles.path_of(role)
 
 
 def unknown_outer_fields(workload: Fields, templates: Iterable[Fields]) -> Iterator[str]:
@@ -94,7 +105,7 @@ def _parts(kind: str, spec: Fields) -> Iterator[tuple[Fields, str]]:
     for job in spec.children("replicatedJobs"):
         yield from ((job, REPLICATED_JOB), (job.child("template").child("spec"), JOB))
         yield job.child("template"), "metadata spec"
-    for key in ("pytorchReplicaSpecs", "tfReplicaSpecs", "mpiReplicaSpecs"):
+    for key in _KUBEFLOW_ROLES:
         roles = spec.child(key)
         yield from ((roles.child(role), KUBEFLOW_ROLE) for role in roles.values)
     yield _mapping(spec, "headGroupSpec"), RAY_HEAD

@@ -49,6 +49,8 @@ def with_controller_labels(pods: Sequence[Pod], remarks: Remarks) -> list[Pod]:
     present_keys = {key for pod in labeled for key in pod.labels}
     for kind in dict.fromkeys(owner.kind for pod in pods for owner in pod.owner_references):
         for key in sorted(selected_keys - present_keys):
+            if (kind, key) == ("MPIJob", f"{KUBEFLOW}/replica-type"):
+                continue  # kubedev adds this label wherever the operator does.
             if key.startswith(UNSIMULATED_LABELS.get(kind, ())):
                 remarks.doubt(
                     f"A scheduling rule uses the label {key}. The {kind} controller may add that label to its "
