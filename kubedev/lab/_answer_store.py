@@ -15,7 +15,8 @@ from zlib import crc32
 from kubedev.console import read_bytes
 
 PROGRESS_KEY = "progress"
-RETRIES, RETRY_DELAY = 60, 0.015  # about a second
+RETRY_SECONDS = 1.0
+MAX_CONFLICTS = 20
 
 Answers = dict[str, Any]
 Change = Callable[[Answers], Answers]
@@ -52,7 +53,7 @@ class AnswerStore:
         json.dumps(change({}))  # Reject a value that isn't JSON now, or it would break every later save.
         self._unsaved.append(change)
         try:
-            _retry(self._write_unsaved, wait=not self.save_error)
+            self._write_unsaved(wait=not self.save_error)
             self._unsaved, self.read_error, self.save_error = [], None, None
         except OSError as error:
             self.save_error = error
@@ -73,15 +74,22 @@ class AnswerStore:
             answers = change(answers)
         return answers
 
-    def _write_unsaved(self) -> None:
-        content = self._read()
-        stored, is_damaged = _parse(content)
-        answers = self._with_unsaved(stored)
-        if answers == stored:
-            return
-        if is_damaged:  # The checksum gives each damaged version one copy, however often we try.
-            _write(self.file.with_name(f"{self.file.name}.damaged-{crc32(content):08x}"), content)
-        _write(self.file, json.dumps(answers, indent=1).replace("\n", os.linesep).encode())
+    def _write_unsaved(self, *, wait: bool) -> None:
+        for _ in range(
+            MAX_CONFLICTS
+        ):  # Start again whenever another kernel has saved since we read the file.
+            version, content = _version(self.file), _retry(self._read, wait=wait)
+            stored, is_damaged = _parse(content)
+            answers = self._with_unsaved(stored)
+            if answers == stored:
+                return
+            if is_damaged:  # The checksum gives each damaged version one copy, however often we try.
+                copy = self.file.with_name(f"{self.file.name}.damaged-{crc32(content):08x}")
+                _write(copy, content, _version(copy), wait=wait)
+            text = json.dumps(answers, indent=1).replace("\n", os.linesep)
+            if _write(self.file, text.encode(), version, wait=wait):
+                return
+        raise OSError(errno.EBUSY, "another program keeps changing the file")
 
 
 def _parse(content: bytes) -> tuple[Answers, bool]:
@@ -104,28 +112,40 @@ def _retry(action: Callable[[], T], *, wait: bool) -> T:
 
     Pass `wait=False` after a failure, so that a lasting problem doesn't slow down every answer.
     """
-    if wait and sys.platform == "win32":
-        for _ in range(RETRIES):
-            with suppress(OSError):
-                return action()
-            time.sleep(RETRY_DELAY)
+    deadline = time.monotonic() + RETRY_SECONDS
+    while wait and sys.platform == "win32" and time.monotonic() < deadline:
+        with suppress(OSError):
+            return action()
+        time.sleep(0.001)  # The file may only be free for very short moments.
     return action()
 
 
-def _write(file: Path, content: bytes) -> None:
-    """Replace a file's content in one step, so that neither another kernel nor a crash finds half of it."""
+def _version(file: Path) -> object:
+    """Return a value that changes when a file is saved. This works even while the file is blocked."""
+    with suppress(OSError):
+        status = file.stat()
+        return status.st_mtime_ns, status.st_size
+    return None
+
+
+def _write(file: Path, content: bytes, version: object, *, wait: bool) -> bool:
+    """Replace a file in one step, so that nobody finds half of it. Return False if it's no longer at `version`."""
     if sys.platform == "emscripten" or file.is_symlink():
-        _write_in_place(file, content)
-        return
+        _retry(lambda: _write_in_place(file, content), wait=wait)
+        return True
     draft = file.with_name(f"{file.name}.{os.getpid()}")
     try:
-        with draft.open("wb") as stream:
-            stream.write(content)
-            stream.flush()
-            _sync(stream.fileno())
-        draft.replace(file)
+        _retry(lambda: _write_and_flush(draft, content), wait=wait)
+        return _retry(lambda: _replace_if_unchanged(file, draft, version), wait=wait)
     finally:
         draft.unlink(missing_ok=True)
+
+
+def _replace_if_unchanged(file: Path, draft: Path, version: object) -> bool:
+    if _version(file) != version:
+        return False
+    draft.replace(file)
+    return True
 
 
 def _write_in_place(file: Path, content: bytes) -> None:
@@ -142,10 +162,13 @@ def _write_in_place(file: Path, content: bytes) -> None:
         )  # Pad the text, because truncate() corrupts a file in JupyterLite.
 
 
-def _sync(descriptor: int) -> None:
-    """Flush a file to the disk, if its file system supports that. A network drive may only now report being full."""
-    try:
-        os.fsync(descriptor)
-    except OSError as error:
-        if error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EIO):
-            raise
+def _write_and_flush(file: Path, content: bytes) -> None:
+    with file.open("wb") as stream:
+        stream.write(content)
+        stream.flush()
+        try:
+            os.fsync(stream.fileno())
+        except OSError as error:
+            # Not every file system supports fsync, but a network drive may only now report that it's full.
+            if error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EIO):
+                raise

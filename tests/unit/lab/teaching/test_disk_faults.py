@@ -118,6 +118,12 @@ def test_a_new_version_is_flushed_before_it_replaces_the_old_one(monkeypatch):
     assert seen == [(FILE.stat().st_size, EARLIER)]
 
 
+def test_a_slow_flush_keeps_what_another_kernel_saved_meanwhile(monkeypatch):
+    monkeypatch.setattr(os, "fsync", lambda _: FILE.exists() or write(EARLIER))
+    save_answer(QUESTION, {"answer": "3"})
+    assert saved() == EARLIER | {QUESTION: {"answer": "3"}}
+
+
 def test_a_file_system_that_cannot_flush_still_saves():
     with failing("fsync", errno.EINVAL):
         save_check(CHECK, True)
