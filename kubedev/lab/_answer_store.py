@@ -75,9 +75,8 @@ class AnswerStore:
         return answers
 
     def _write_unsaved(self, *, wait: bool) -> None:
-        for _ in range(
-            MAX_CONFLICTS
-        ):  # Start again whenever another kernel has saved since we read the file.
+        """Read, change and write the file. Start again if another kernel saves in between."""
+        for _ in range(MAX_CONFLICTS):
             version, content = _version(self.file), _retry(self._read, wait=wait)
             stored, is_damaged = _parse(content)
             answers = self._with_unsaved(stored)

@@ -31,6 +31,7 @@ SHIPPED_LABS = Path(__file__).parents[1] / "labs"
 """The folder with the original lab notebooks. It only exists if kubedev was installed from a wheel."""
 
 _stores: dict[tuple[Path, Path], AnswerStore] = {}
+"""The stores by the file's given and absolute paths, so that unsaved answers stay with their folder after `%cd`."""
 
 
 def store() -> AnswerStore:

@@ -161,10 +161,11 @@ class ProgressCard:
         return lesson_card(
             "progress",
             f'<div data-part="heading">{heading_html(title, f"{caption} {course.caption}")}</div>'
+            f'<div data-part="warnings">{warnings}</div>'
             f'<div class="kdl-overview"><div data-part="drawing">{course.drawing_html()}{course.other_views_html()}'
             f'</div><div class="kdl-side"><div class="kdl-box" data-part="lab">{self._lab_html()}</div>'
             f'<div class="kdl-box kdl-next" data-part="next">{self._next_step_html()}</div></div></div>'
-            f'<div class="kdl-hand-in">{hand_in}</div><div data-part="warnings">{warnings}</div>',
+            f'<div class="kdl-hand-in">{hand_in}</div>',
         )
 
     def _receive(self, message: Mapping[str, Any]) -> tuple[str, str] | None:
@@ -197,7 +198,7 @@ def _saving_warnings() -> Iterator[str]:
     if error := store.read_error:
         yield ui_text("answers.unreadable", file=store.file, problem=error.strerror or error)
     if error := store.save_error:
-        yield ui_text("answers.unsaved", problem=error.strerror or error)
+        yield ui_text("answers.unsaved", file=store.file, problem=error.strerror or error)
     if store.is_damaged:
         yield ui_text("answers.damaged", file=store.file)
     elif copies := store.damaged_copies():
