@@ -225,6 +225,13 @@ def _differs(notebook: Path, text: str) -> bool:
     return fingerprint(notebook) != _fingerprint(text.encode(), is_notebook=True)
 
 
+def _has_edits(notebook: Path, text: str) -> bool:
+    """Return whether a lab differs both from its original `text` and from what an earlier release copied."""
+    released = json.loads(read_file(RELEASED_FINGERPRINTS_FILE)).get(notebook.name, [])
+    copied = _read_fingerprints(notebook.parent).get(notebook.name)
+    return _differs(notebook, text) and fingerprint(notebook) not in (copied, *released)
+
+
 def _warn(key: str, **values: object) -> None:
     print(escape_control_chars(ui_text(key, **values)), file=sys.stderr)
 

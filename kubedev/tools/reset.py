@@ -8,7 +8,7 @@ from pathlib import Path
 from kubedev.console import Parser, describe_error, escape_control_chars
 from kubedev.lab._answer_store import Answers, AnswerStore
 from kubedev.lab.progress_file import FILE, PROGRESS_KEY
-from kubedev.tools.lab_copies import _differs, prepare_work_folder
+from kubedev.tools.lab_copies import _has_edits, prepare_work_folder
 from kubedev.tools.notebooks import UnknownLabError, all_notebooks, atomic_write, find, original
 from kubedev.views.texts import ui_text
 
@@ -32,7 +32,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         others = sorted(one.name for one in folder.glob("[!.]*.ipynb") if one not in notebooks)
         if others and not options.labs:
             print(escape_control_chars(ui_text("reset.left-alone", names=", ".join(others))))
-        if edited := [notebook.name for notebook in notebooks if _differs(notebook, texts[notebook] or "")]:
+        if edited := [one.name for one in notebooks if _has_edits(one, texts[one] or "")]:
             print(escape_control_chars(ui_text("reset.edited", names=", ".join(edited))))
         names = ", ".join(notebook.stem for notebook in notebooks)
         if not (options.yes or _confirm(ui_text("reset.ask", names=names, folder=folder))):

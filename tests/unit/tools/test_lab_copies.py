@@ -510,8 +510,10 @@ def test_the_advice_to_add_mine_leads_to_the_same_folder(packaged, tmp_path, cap
     assert sources(tmp_path / "class" / FIRST) == ["v1 # mine"]
 
 
-def test_reset_names_the_edited_labs_before_it_asks(packaged, capsys, monkeypatch):
+@pytest.mark.parametrize("installed", ["v1", "v2"])
+def test_reset_names_the_edited_labs_before_it_asks(packaged, capsys, monkeypatch, installed):
     folder, printed = prepare_work_folder(), []
+    release(packaged, installed)  # After an upgrade, an outdated copy isn't an edited one.
     mine = edit(folder / FIRST)
     run_and_save(folder / SECOND)
     monkeypatch.setattr(reset, "_confirm", lambda _: printed.append(capsys.readouterr().out))
