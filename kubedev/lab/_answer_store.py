@@ -1,4 +1,4 @@
-"""Read and write the file of answers, even if it is blocked or damaged, or the disk is full or read-only."""
+"""Read and write the answers file without losing answers to a locked or damaged file, or a full or read-only disk."""
 
 import errno
 import json
@@ -24,10 +24,10 @@ T = TypeVar("T")
 
 
 class AnswerStore:
-    """A file of answers, together with the changes that couldn't be written to it yet.
+    """An answers file, together with the changes that couldn't be written to it yet.
 
     We keep changes instead of a copy of the file, because another lab's kernel may save in the meantime. A change
-    must decide from the answers that it is given, because the file may have been unreadable when it was made.
+    is a function from the old answers to the new ones. It may run much later, so it must check any condition itself.
     """
 
     def __init__(self, file: Path) -> None:
@@ -65,9 +65,12 @@ class AnswerStore:
         return []
 
     def _read(self) -> bytes:
-        with suppress(FileNotFoundError):
-            return b"" if str(self.file) == os.devnull else read_bytes(self.file)
-        return b""
+        if str(self.file) == os.devnull:
+            return b""
+        try:
+            return read_bytes(self.file)
+        except FileNotFoundError:
+            return b""
 
     def _with_unsaved(self, answers: Answers) -> Answers:
         for change in self._unsaved:
@@ -82,7 +85,7 @@ class AnswerStore:
             answers = self._with_unsaved(stored)
             if answers == stored:
                 return
-            if is_damaged:  # The checksum gives each damaged version one copy, however often we try.
+            if is_damaged:  # With a checksum in its name, a copy never overwrites a different one.
                 copy = self.file.with_name(f"{self.file.name}.damaged-{crc32(content):08x}")
                 _write(copy, content, _version(copy), wait=wait)
             text = json.dumps(answers, indent=1).replace("\n", os.linesep)
@@ -107,7 +110,7 @@ def _parse(content: bytes) -> tuple[Answers, bool]:
 
 
 def _retry(action: Callable[[], T], *, wait: bool) -> T:
-    """Run `action`, and on Windows, keep trying while a virus scanner or a sync client may be blocking the file.
+    """Run `action`, and on Windows, retry it for a moment, because a virus scanner may have locked the file.
 
     Pass `wait=False` after a failure, so that a lasting problem doesn't slow down every answer.
     """
@@ -120,7 +123,7 @@ def _retry(action: Callable[[], T], *, wait: bool) -> T:
 
 
 def _version(file: Path) -> object:
-    """Return a value that changes when a file is saved. This works even while the file is blocked."""
+    """Return a value that changes when a file is saved. This works even while the file is locked."""
     with suppress(OSError):
         status = file.stat()
         return status.st_mtime_ns, status.st_size
@@ -128,7 +131,7 @@ def _version(file: Path) -> object:
 
 
 def _write(file: Path, content: bytes, version: object, *, wait: bool) -> bool:
-    """Replace a file in one step, so that nobody finds half of it. Return False if it's no longer at `version`."""
+    """Replace a file's content, atomically if possible. Return False if the file has changed since `version`."""
     if sys.platform == "emscripten" or file.is_symlink():
         _retry(lambda: _write_in_place(file, content), wait=wait)
         return True
@@ -148,17 +151,15 @@ def _replace_if_unchanged(file: Path, draft: Path, version: object) -> bool:
 
 
 def _write_in_place(file: Path, content: bytes) -> None:
-    """Overwrite a link's target, or a file in JupyterLite, which stores a file whole when it's closed."""
+    """Overwrite a file. This preserves a symbolic link, and JupyterLite only stores the result when it's closed."""
     with file.open("r+b" if file.is_file() else "w+b") as stream:
         length = len(stream.read())
-        stream.write(
-            b" " * max(len(content) - length, 0)
-        )  # On a full disk, fail before overwriting anything.
+        # Grow the file first, so that a full disk causes an error before anything is overwritten.
+        stream.write(b" " * max(len(content) - length, 0))
         stream.flush()
         stream.seek(0)
-        stream.write(
-            content.ljust(length)
-        )  # Pad the text, because truncate() corrupts a file in JupyterLite.
+        # Pad the text, because truncate() corrupts a file in JupyterLite.
+        stream.write(content.ljust(length))
 
 
 def _write_and_flush(file: Path, content: bytes) -> None:

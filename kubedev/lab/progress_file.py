@@ -31,7 +31,7 @@ SHIPPED_LABS = Path(__file__).parents[1] / "labs"
 """The folder with the original lab notebooks. It only exists if kubedev was installed from a wheel."""
 
 _stores: dict[tuple[Path, Path], AnswerStore] = {}
-"""The stores by the file's given and absolute paths, so that unsaved answers stay with their folder after `%cd`."""
+"""One store for each `FILE` and its absolute path, so that unsaved answers stay with their folder after `%cd`."""
 
 
 def store() -> AnswerStore:
@@ -57,7 +57,7 @@ def update_entry(key: str, *, unless_passed: Sequence[str] = (), **fields: objec
 
 
 def add_seed(key: str, seed: int) -> None:
-    """Add a seed to those with which a scenario was solved."""
+    """Record that a scenario was solved with this seed."""
 
     def add(saved: Answers) -> Answers:
         seeds = _entry(saved, key).get("seeds")

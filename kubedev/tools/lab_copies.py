@@ -226,7 +226,7 @@ def _differs(notebook: Path, text: str) -> bool:
 
 
 def _has_edits(notebook: Path, text: str) -> bool:
-    """Return whether a lab differs both from its original `text` and from what an earlier release copied."""
+    """Return whether the user has edited a lab. `text` is its original. A copy that is only outdated has no edits."""
     released = json.loads(read_file(RELEASED_FINGERPRINTS_FILE)).get(notebook.name, [])
     copied = _read_fingerprints(notebook.parent).get(notebook.name)
     return _differs(notebook, text) and fingerprint(notebook) not in (copied, *released)

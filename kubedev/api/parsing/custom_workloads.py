@@ -152,7 +152,7 @@ def _kubeflow_job(key: str) -> Callable[[str, Fields], Iterator[PodGroup]]:
 
 
 def _valid_labels(group: Fields) -> dict[str, str]:
-    """Return a Ray group's valid `labels`. The others aren't an error, because old programs must still run."""
+    """Return a Ray group's valid `labels`. Invalid ones are skipped, because old programs must still run."""
     labels = group.values.get("labels")
     return {
         key: value
@@ -164,7 +164,7 @@ def _valid_labels(group: Fields) -> dict[str, str]:
 
 def _ray_cluster(name: str, spec: Fields) -> Iterator[PodGroup]:
     def labels(group: Fields, node_type: str, group_name: str) -> dict[str, str]:
-        """A group's labels override its template's, but not these three. Go: `mergeLabels` and `labelPod`."""
+        """Return the labels that override the template's. Go: `mergeLabels` and `labelPod`."""
         fixed = {"ray.io/cluster": name, "ray.io/node-type": node_type, "ray.io/group": group_name}
         return _valid_labels(group) | fixed
 

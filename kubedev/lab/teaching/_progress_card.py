@@ -193,7 +193,7 @@ class ProgressCard:
 
 
 def _saving_warnings() -> Iterator[str]:
-    """Say what went wrong when the answers were last read or saved."""
+    """Yield a warning for each problem with the answers file."""
     store = progress_file.store()
     if error := store.read_error:
         yield ui_text("answers.unreadable", file=store.file, problem=error.strerror or error)

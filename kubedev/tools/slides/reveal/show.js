@@ -42,7 +42,7 @@ await reveal.initialize();
 document.addEventListener("mousedown", (event) => {
   if (!event.target.closest("button")) return;
   event.preventDefault();
-  document.activeElement?.blur(); // otherwise, a diagram's slider would keep the keys
+  document.activeElement?.blur(); // otherwise, a diagram's slider would keep the focus
   window.focus(); // the deck may be in a frame
 });
 
