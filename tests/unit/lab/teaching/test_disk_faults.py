@@ -103,8 +103,8 @@ def test_a_lasting_problem_is_only_waited_for_once(monkeypatch, call):
     monkeypatch.setattr(sys, "platform", "win32")
     with failing(call) as failures:
         save_check(CHECK, False)
-        load_result(CHECK)
         assert len(failures) > 1
+        load_result(CHECK)
         monkeypatch.setattr(time, "sleep", lambda _: pytest.fail("waited again"))
         save_check(CHECK, True)
         assert load_result(CHECK) is True
@@ -249,9 +249,9 @@ def test_git_ignores_a_damaged_copy():
     subprocess.run(["git", "-C", ROOT, "check-ignore", "-q", f"labs/{copy}"], check=True)
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
 def test_a_byte_order_mark_is_not_damage(encoding):
-    content = f"{json.dumps(EARLIER)}\r\n".encode(encoding)
+    content = f"\ufeff{json.dumps(EARLIER)}\r\n".encode(encoding)
     FILE.write_bytes(content)
     save_answer(QUESTION, {"answer": "3"})
     assert saved() == EARLIER | {QUESTION: {"answer": "3"}}
