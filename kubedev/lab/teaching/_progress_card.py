@@ -36,10 +36,10 @@ class ProgressCard:
         self._lab = lab
         self._widget: CardWidget | None = None
         self._read()
+        self._warnings = list(_saving_warnings())
 
     def _read(self) -> None:
         self._progress = progress_file.load_answer(progress_file.PROGRESS_KEY)
-        self._warnings = list(_saving_warnings())
         self._excused = self._lab.excused(self._progress, progress_file.load_answer)
         self._left = [] if self._excused else self._lab.unfinished(self._progress)
         self._stages = {lab.number: self._stage(lab) for lab in self._labs}
@@ -173,7 +173,10 @@ class ProgressCard:
             name = " ".join(str(message["name"]).split())[:_MAX_NAME_LENGTH]
             progress_file.update_entry(progress_file.STUDENT_KEY, name=name)
         results = progress_file.load_with_id() if message.get("download") else None
-        self._read()  # A download also saves, so it can change the warnings.
+        self._read()
+        # Pressing the download button also sends a changed name. A new warning would move the button in mid-click.
+        if "name" not in message:
+            self._warnings = list(_saving_warnings())
         if self._widget is not None:
             self._widget.html = self._html(live=True)
         if results is None:

@@ -165,6 +165,15 @@ def test_a_download_updates_the_warning_on_its_card(lab):
     assert warnings(card) == []
 
 
+def test_a_name_that_cannot_be_saved_does_not_move_the_download_button(lab):
+    card = lab.progress()
+    with failing("replace"):
+        card._receive({"name": "Zoë"})
+        assert warnings(card) == []
+        assert json.loads(card._receive({"download": True})[1])["student"]["name"] == "Zoë"
+        assert len(warnings(card)) == 1
+
+
 def test_the_card_warns_about_an_unreadable_file_before_anything_is_saved(lab):
     with failing("open"):
         (warning,) = warnings(lab.progress())
