@@ -13,6 +13,7 @@ from tests.bench.test_bench_why import run_python
 from tests.support.builders import node_document
 from tests.support.control_plane import running_control_plane
 from tests.support.measurements import Baseline
+from tests.support.replicas import workload
 
 GOAL = 15
 GPU = "nvidia.com/gpu"
@@ -86,7 +87,9 @@ def test_place_is_faster_than_a_real_scheduler(benchmark, measure, tmp_path):
         baseline = Baseline(
             "kube-scheduler 1.34, which does more work, such as calling the API server", pods / theirs
         )
-        measure("place: 2,000 pods on 1,000 nodes", pods / ours, baseline, unit="pods/s", at_least=GOAL)
+        measure(
+            "place: a Job of 2,000 pods on 1,000 nodes", pods / ours, baseline, unit="pods/s", at_least=GOAL
+        )
 
 
 @pytest.mark.benchmark(group="place")
@@ -102,6 +105,25 @@ def test_place_is_faster_than_the_earlier_release(benchmark, measure, tmp_path):
     before = run_python(*command, cwd=release_folder())
     assert cost.code == before.code == 0
     measure("place: CPU time for 2,000 pods on 1,000 nodes", cost.seconds, Baseline(LABEL, before.seconds))
+
+
+@pytest.mark.benchmark(group="place")
+def test_a_deployment_takes_a_few_times_as_long_as_a_job(benchmark, measure, tmp_path):
+    if benchmark.disabled:
+        pytest.skip("only runs with --benchmark-enable")
+    dump, manifest = tmp_path / "dump.json", tmp_path / "workload.json"
+    nodes = [node(number, "v1.34.3") for number in range(1_000)]
+    dump.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": nodes}), "utf-8")
+
+    def seconds(kind):
+        manifest.write_text(json.dumps(workload(kind, 2_000)), "utf-8")
+        costs = [run_python("-m", "kubedev", "place", str(dump), "-f", str(manifest)) for _ in range(3)]
+        assert all(cost.code == 0 for cost in costs)
+        return min(cost.seconds for cost in costs)
+
+    spread = benchmark.pedantic(seconds, args=("Deployment",), rounds=1)
+    label = "place: CPU time for a Deployment of 2,000 pods on 1,000 nodes"
+    measure(label, spread, Baseline("a Job of the same size", seconds("Job")), at_most=7)
 
 
 @pytest.mark.benchmark(group="place")

@@ -10,8 +10,9 @@ EARLY_COMMITS = ("9a68219", "e818866")
 COMMITS = (*EARLY_COMMITS, "4bed72e7", "23af7e7c", "b25fa39c", "9c41abdf", "81f26cae", "a3e425c7")
 """The files of a3e425c7 also cover 8f0620b8, b86ae18e, 39d907ba, bd9c96d7 and the notebooks of c4e3681d.
 
-ae02a97c, 53a4e4a6, fc4729db, 51b8a85a and fe3d4bc7 have the same names, code cells and revision of runs as c4e3681d.
-The run in fc4729db/ has a workload that an API server would reject. See labs/docs/compatibility.md.
+ae02a97c, 53a4e4a6, fc4729db, 51b8a85a, fe3d4bc7 and a07b7224 have the same names, code cells and revision of runs as
+c4e3681d. The run in fc4729db/ has a workload that an API server would reject, and the one in a07b7224/ has a Deployment
+that wasn't spread. See labs/docs/compatibility.md.
 """
 
 each_release = pytest.mark.parametrize("commit", COMMITS)
