@@ -14,7 +14,7 @@ from kubedev.course.gpu_jobs import (
 )
 from kubedev.course.lab10._loops import draw_assumed, loop_steps
 from kubedev.course.lab10.exercises import gpu_score_exercise, packing_the_wrong_thing
-from kubedev.course.lab10.profiles import STRATEGIES, load_profile, profile_with_pack_gpus, scheduler_config
+from kubedev.course.lab10.profiles import STRATEGIES, _strategy_config, load_profile, profile_with_pack_gpus
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Choice, Exercise, Lesson, Options, Question, Step, Stepper
 from kubedev.scheduler.cache.cache import Cache
@@ -271,7 +271,7 @@ def after_reconfiguring() -> Question:
     with start_cluster([(), (), ()]) as cluster:
         for pod in (*_sweep_pods(5, 2), TRAINER):
             cluster.apply(pod.manifest())
-        cluster.apply(scheduler_config(*STRATEGIES["MostAllocated by GPUs"]))
+        cluster.apply(_strategy_config("MostAllocated by GPUs"))
         starts = "now" if cluster.pod(TRAINER.name).node_name else ""
         cluster.advance(360)
         starts = starts or ("later" if cluster.pod(TRAINER.name).node_name else "never")

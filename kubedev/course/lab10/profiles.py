@@ -59,10 +59,19 @@ def scheduler_config(strategy: str, resources: Sequence[str]) -> str:
     )
 
 
+def _strategy_config(name: str) -> str:
+    """Return the configuration for one of `STRATEGIES`. Packing gets the same plugin weight as in the notebook."""
+    strategy, resources = STRATEGIES[name]
+    (profile,) = json.loads(scheduler_config(strategy, resources))["profiles"]
+    if strategy == "MostAllocated":
+        profile["plugins"] = {"score": {"enabled": [{"name": "NodeResourcesFit", "weight": 10}]}}
+    return _config_with_profile(profile)
+
+
 @cache
 def load_profile(name: str) -> Framework:
     """Return the scheduler profile for one of `STRATEGIES`."""
-    return load_configuration(scheduler_config(*STRATEGIES[name])).profiles[0]
+    return load_configuration(_strategy_config(name)).profiles[0]
 
 
 def profile_with_pack_gpus(weight: int) -> Framework:

@@ -11,10 +11,12 @@ from kubedev import Cluster
 from kubedev.course import lab10 as lab
 from kubedev.course import load_lesson
 from kubedev.course.gpu_jobs import PodSketch, make_node, run_scheduling_cycle, start_cluster
-from kubedev.course.lab10.profiles import gpu_score
+from kubedev.course.lab10.profiles import gpu_score, load_profile
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.views.diagrams.scheduling.cycle import draw_cycle
 from kubedev.views.diagrams.scheduling.placement import draw_placement
+from tests.support.builders import to_yaml
+from tests.support.replicas import SERVICE, replicas_per_node, workload
 
 LABS = Path(__file__).parents[3] / "labs"
 
@@ -84,6 +86,36 @@ def run_plugin_cells(score):
 def test_the_readers_function_places_the_pods(score, nodes):
     with run_plugin_cells(score) as packed:
         assert [packed.pod(f"sweep-{n}").node_name for n in range(5)] == [f"gpu-node-{n}" for n in nodes]
+
+
+@pytest.fixture(params=[False, True], ids=["without controllers", "with controllers"])
+def packing_cluster(request):
+    """The lab's three nodes, with the configuration from the notebook's own cell."""
+    cells = {cell.id: cell.source for cell in nbformat.read(LABS / "10-cycle.ipynb", 4).cells}
+    with Cluster(nodes=3, transport="memory", controllers=request.param) as cluster:
+        for number in (1, 2, 3):
+            cluster.start_plugin(GPU, devices=8, node=f"gpu-node-{number}")
+        cluster.apply(cells["most-allocated"].partition("\n")[2])
+        yield cluster
+
+
+@pytest.mark.parametrize(
+    ("objects", "counts"),
+    [
+        ([workload("Deployment", 6)], [6]),
+        ([workload("Deployment", 5, gpus=2)], [1, 4]),
+        ([SERVICE, workload("Job", 5, gpus=2)], [1, 4]),
+        ([workload("Deployment", 6, gpus=0)], [2, 2, 2]),
+    ],
+)
+def test_the_labs_configuration_packs_only_workloads_with_gpus(packing_cluster, objects, counts):
+    """The counts come from a real 1.34.3 control plane."""
+    packing_cluster.apply(to_yaml(*objects))
+    assert sorted(replicas_per_node(packing_cluster).values()) == counts
+
+
+def test_the_explorers_use_the_notebooks_weights(packing_cluster):
+    assert load_profile("MostAllocated by GPUs").weights == packing_cluster.state.scheduler.framework.weights
 
 
 def test_a_score_above_100_leaves_the_pods_pending_with_an_error():
