@@ -102,8 +102,8 @@ def copied_manifests() -> Scenario:
             lambda broken: broken.kubectl("-n kube-system rollout restart daemonset nvidia-device-plugin"),
         ],
         after_pass=lambda _: (
-            "On the other cluster, the kubelet kept its files in `/data/kubelet`. Here that directory had no "
-            "`kubelet.sock`, so the `Register` call failed, and only the plugin's log said so. The second "
-            "fault was in no log, because `nvidia.com/GPU` is a valid name for a resource that no node has."
+            "The kubelet always uses `/var/lib/kubelet/device-plugins`, but the manifest pointed into `/data/kubelet`. "
+            "That directory had no `kubelet.sock`, so the `Register` call failed, and only the plugin's log said so. "
+            "The second fault was in no log, because `nvidia.com/GPU` is a valid name for a resource that no node has."
         ),
     )

@@ -170,7 +170,7 @@ spec:
                     GPU in each.limits and not each.restartable for each in _downloads(cluster)
                 ),
                 "Which container has a GPU limit but won't be running when the kubelet restarts? `download` only "
-                "copies files, so you can remove its `resources`.",
+                "copies files, so you can remove `nvidia.com/gpu` from its `resources`.",
             ),
         ],
         solution=solution,
