@@ -24,6 +24,7 @@ from kubedev.tools.lab_copies import (
     update_copy,
 )
 from kubedev.tools.notebooks import all_labs, is_note, read_notebook
+from kubedev.tools.slides import command as slides
 from tests.compatibility.lab_fingerprints import released_fingerprints
 from tests.compatibility.releases import RELEASED, each_early_release
 from tests.conftest import ROOT
@@ -413,6 +414,36 @@ def beside_copies(request):
     for name in (FIRST.replace(".ipynb", "-Copy1.ipynb"), "00-a.ipynb", f"my-{FIRST}", "90-own.ipynb"):
         shutil.copyfile(folder / FIRST, folder / name)
     return folder
+
+
+@pytest.fixture
+def named_by_slides(monkeypatch, capsys):
+    """Return a function that gives the labs whose edits `kubedev slides` says that it leaves out."""
+
+    def run(*arguments):
+        monkeypatch.setattr(slides, "packaged_labs_dir", notebooks.packaged_labs_dir)
+        monkeypatch.setattr(slides, "exit_on_signals", lambda _message: None)
+        capsys.readouterr()
+        assert slides.main([*arguments, "--list"]) == 0
+        return re.findall(r"\S+\.ipynb", capsys.readouterr().err)
+
+    return run
+
+
+def test_slides_name_the_edits_that_they_leave_out(beside_copies, named_by_slides):
+    run_and_save(beside_copies / SECOND)
+    assert named_by_slides("00", "01") == [FIRST]
+    assert named_by_slides("01") == []
+    assert named_by_slides("00", "--mine") == []
+    assert named_by_slides(str(beside_copies / FIRST)) == []
+
+
+def test_slides_find_no_edits_in_a_missing_or_outdated_copy(packaged, named_by_slides):
+    assert named_by_slides() == []
+    assert not lab_copies.work_folder().exists()
+    prepare_work_folder()
+    release(packaged, "v2")
+    assert named_by_slides() == []
 
 
 def test_reset_restores_the_courses_labs_and_names_the_other_notebooks(beside_copies, capsys):
