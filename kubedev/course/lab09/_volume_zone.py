@@ -54,7 +54,7 @@ def volume_in_another_zone() -> Question:
         explanation="**A volume ties its pod to a zone, even if all of the free GPUs are elsewhere.** `trainer` waits "
         "until zone-a has room, or until you copy the data to a volume in zone-b.\n\nFor a new volume, use a "
         "StorageClass with `volumeBindingMode: WaitForFirstConsumer`. The disk is then created after the scheduler "
-        "has picked a node, in that node's zone. The first pod that uses the volume decides, so if a separate pod "
-        "downloads the data, run it in a zone with GPUs.",
+        "has picked a node, in that node's zone. The first pod that uses the volume determines its zone, so if a "
+        "separate pod downloads the data, run it in a zone with GPUs.",
         after=message.replace(": ", ":\n  ").replace(", ", ",\n  "),
     )
