@@ -51,18 +51,20 @@ def _config_with_profile(settings: object) -> str:
     return json.dumps({**header, "profiles": [settings]})
 
 
+def _scoring_settings(strategy: str, resources: Sequence[str]) -> dict[str, object]:
+    scoring = {"type": strategy, "resources": [{"name": name, "weight": 1} for name in resources]}
+    return {"pluginConfig": [{"name": "NodeResourcesFit", "args": {"scoringStrategy": scoring}}]}
+
+
 def scheduler_config(strategy: str, resources: Sequence[str]) -> str:
     """Return a KubeSchedulerConfiguration with this scoring strategy for NodeResourcesFit."""
-    scoring = {"type": strategy, "resources": [{"name": name, "weight": 1} for name in resources]}
-    return _config_with_profile(
-        {"pluginConfig": [{"name": "NodeResourcesFit", "args": {"scoringStrategy": scoring}}]}
-    )
+    return _config_with_profile(_scoring_settings(strategy, resources))
 
 
 def _strategy_config(name: str) -> str:
     """Return the configuration for one of `STRATEGIES`. Packing gets the same plugin weight as in the notebook."""
     strategy, resources = STRATEGIES[name]
-    (profile,) = json.loads(scheduler_config(strategy, resources))["profiles"]
+    profile = _scoring_settings(strategy, resources)
     if strategy == "MostAllocated":
         profile["plugins"] = {"score": {"enabled": [{"name": "NodeResourcesFit", "weight": 10}]}}
     return _config_with_profile(profile)
