@@ -60,7 +60,8 @@ def quota_notes(quota: ResourceQuota) -> Iterator[str]:
         resource = name.removeprefix("limits.").removeprefix("requests.")
         if name in POD_COUNTS or resource in STANDARD_RESOURCES or resource.startswith("hugepages-"):
             continue
-        if "/" not in name or name.startswith("count/") or ".storageclass." in name:
+        is_per_class = ".storageclass." in name or ".deviceclass.resource.k8s.io/" in name
+        if "/" not in name or name.startswith("count/") or is_per_class:
             yield f"{subject} limits {name}, but kubedev only counts pods and their resources"
         elif not name.startswith("requests."):
             yield f"{subject} limits {name}, which Kubernetes never counts. Write requests.{resource}"

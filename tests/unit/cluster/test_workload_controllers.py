@@ -372,6 +372,19 @@ def test_quota_on_gpu_limits_warns_and_counts_nothing(cluster):
 
 
 @pytest.mark.parametrize(
+    "name",
+    [
+        "gpu.nvidia.com.deviceclass.resource.k8s.io/devices",
+        "fast.storageclass.storage.k8s.io/requests.storage",
+    ],
+)
+def test_quota_on_a_class_warns_without_recommending_another_key(cluster, name):
+    output = apply(cluster, quota(hard={name: 2}))
+    assert name in output
+    assert f"requests.{name}" not in output
+
+
+@pytest.mark.parametrize(
     ("spec", "field"),
     [
         ({"strategy": {"type": "Rolling"}}, "spec.strategy"),
