@@ -66,7 +66,7 @@ def _strategy_config(name: str) -> str:
     strategy, resources = STRATEGIES[name]
     profile = _scoring_settings(strategy, resources)
     if strategy == "MostAllocated":
-        profile["plugins"] = {"score": {"enabled": [{"name": "NodeResourcesFit", "weight": 10}]}}
+        profile["plugins"] = {"score": {"enabled": [{"name": "NodeResourcesFit", "weight": 30}]}}
     return _config_with_profile(profile)
 
 

@@ -4,10 +4,10 @@ import re
 from pathlib import Path
 from xml.etree import ElementTree
 
-import nbformat
 import pytest
+import yaml
 
-from kubedev import Cluster
+from kubedev import Cluster, cluster_from
 from kubedev.course import lab10 as lab
 from kubedev.course import load_lesson
 from kubedev.course.gpu_jobs import PodSketch, make_node, run_scheduling_cycle, start_cluster
@@ -16,7 +16,9 @@ from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.views.diagrams.scheduling.cycle import draw_cycle
 from kubedev.views.diagrams.scheduling.placement import draw_placement
 from tests.support.builders import to_yaml
+from tests.support.packing import MANY_NODES, lab_cells, lab_configuration
 from tests.support.replicas import SERVICE, replicas_per_node, workload
+from tests.support.why_world import dump
 
 LABS = Path(__file__).parents[3] / "labs"
 
@@ -72,7 +74,7 @@ def test_a_pass_shows_the_node_that_the_readers_function_prefers():
 
 def run_plugin_cells(score):
     """Run the notebook's own cells up to the cluster that uses the reader's plugin."""
-    cells = {cell.id: cell.source for cell in nbformat.read(LABS / "10-cycle.ipynb", 4).cells}
+    cells = lab_cells()
     names = {"Cluster": Cluster, "gpu_score": score}
     exec(cells["start-cluster"], names)
     with names["cluster"] as cluster:
@@ -91,11 +93,10 @@ def test_the_readers_function_places_the_pods(score, nodes):
 @pytest.fixture(params=[False, True], ids=["without controllers", "with controllers"])
 def packing_cluster(request):
     """The lab's three nodes, with the configuration from the notebook's own cell."""
-    cells = {cell.id: cell.source for cell in nbformat.read(LABS / "10-cycle.ipynb", 4).cells}
     with Cluster(nodes=3, transport="memory", controllers=request.param) as cluster:
         for number in (1, 2, 3):
             cluster.start_plugin(GPU, devices=8, node=f"gpu-node-{number}")
-        cluster.apply(cells["most-allocated"].partition("\n")[2])
+        cluster.apply(lab_configuration())
         yield cluster
 
 
@@ -112,6 +113,27 @@ def test_the_labs_configuration_packs_only_workloads_with_gpus(packing_cluster, 
     """The counts come from a real 1.34.3 control plane."""
     packing_cluster.apply(to_yaml(*objects))
     assert sorted(replicas_per_node(packing_cluster).values()) == counts
+
+
+def test_the_labs_configuration_packs_a_deployment_on_a_large_cluster(tmp_path):
+    objects = [*MANY_NODES, yaml.safe_load(lab_configuration())]
+    manifest = dump(tmp_path, workload("Deployment", 6), name="new.json")
+    placement = cluster_from(dump(tmp_path, *objects)).place(manifest)
+    assert [count for _, _, count in placement.nodes] == [6]
+
+
+@pytest.mark.parametrize(("weight", "is_packed"), [(10, False), (11, True), (30, True)])
+def test_the_section_on_weights_shows_the_points_that_its_text_names(weight, is_packed, capsys):
+    """Two GPUs of eight score 25, and one scores 12.
+
+    PodTopologySpread's raw scores are 2 for an empty node and round(ln(32 + 2) + 2) = 6, which become 100 and 33.
+    """
+    names = {"Cluster": Cluster}
+    exec(lab_cells()["spreading"].replace("weight = 10", f"weight = {weight}"), names)
+    rows = re.findall(r"^(\w+) +(\d+) +(\d+)$", capsys.readouterr().out, re.M)
+    leads = {name: int(first) - int(empty) for name, first, empty in rows if first != empty}
+    assert leads == {"NodeResourcesFit": 13 * weight, "PodTopologySpread": -134, "Total": 13 * weight - 134}
+    assert names["decision"].node_name == names["first" if is_packed else "empty"]
 
 
 def test_the_explorers_use_the_notebooks_weights(packing_cluster):
