@@ -86,11 +86,19 @@ def _read_text(text: str, source: str, machine: KubeletConfig | None) -> Kubelet
             raise KubeletConfigurationError(
                 f"{source}: the file is empty. Add `apiVersion: {version}` and `kind: {kind}`."
             )
-        return _read_document(document.value, machine or KubeletConfig())
+        return _read_document(_unwrap_configz(document.value), machine or KubeletConfig())
     except YAMLError as error:
         raise KubeletConfigurationError(f"{source}: error converting YAML to JSON: yaml: {error}") from None
     except FieldError as error:
         raise KubeletConfigurationError(f"{source}: {error}") from None
+
+
+def _unwrap_configz(values: Any) -> Any:
+    """Return the configuration in an answer from a kubelet's /configz. Any other document is returned unchanged."""
+    if not isinstance(values, Mapping) or list(values) != ["kubeletconfig"]:
+        return values
+    version, kind = API_VERSION_AND_KIND
+    return {"apiVersion": version, "kind": kind, **Fields.of(values["kubeletconfig"], "kubeletconfig").values}
 
 
 def kubelet_configuration_reader(

@@ -100,6 +100,22 @@ def test_configz_can_be_loaded_as_the_same_configuration():
     assert load_kubelet_configuration(json.dumps(header | settings)).config == config
 
 
+def test_a_cluster_takes_an_answer_from_configz_as_its_config():
+    config = KubeletConfig(topology_manager_policy="restricted", eviction_hard=(("memory.available", "1Gi"),))
+    with Cluster(config=config, transport="memory") as cluster:
+        answer = cluster.kubectl(CONFIGZ)
+    with Cluster(config=answer, transport="memory") as copy:
+        assert copy.state.kubelets["gpu-node-1"].config == config
+
+
+@pytest.mark.parametrize(
+    ("settings", "field"), [({"cpuManagerPolicy": "dynamic"}, "cpuManagerPolicy"), ([], "kubeletconfig")]
+)
+def test_a_bad_answer_from_configz_is_rejected(settings, field):
+    with pytest.raises(ValueError, match=field):
+        Cluster(config=json.dumps({"kubeletconfig": settings}), transport="memory")
+
+
 def test_configz_needs_a_kubelet_that_can_be_reached(cluster):
     assert "NotFound" in cluster.kubectl(CONFIGZ.replace("gpu-node-1", "nowhere"), check=False)
     assert "configz" in cluster.kubectl("get --raw /healthz", check=False)
