@@ -60,7 +60,7 @@ def load_configuration(
         return read(text)
     except ConfigurationError as error:
         if hint := invisible_character_hint(text, read):
-            error.add_note(hint)
+            error.args = (f"{error}\n  {hint}",)
         raise
 
 

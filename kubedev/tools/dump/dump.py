@@ -6,16 +6,19 @@ records a note, which is a sentence that tells the user about it.
 
 import json
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
 from kubedev.api.defaults import apply_gates, default_node, default_pod, is_from_api_server
 from kubedev.api.field_reader import FieldError, Fields
 from kubedev.api.objects import Node, Pod
+from kubedev.api.parsing._invisible import invisible_character_hint
 from kubedev.api.parsing.custom_workloads import is_custom_workload
 from kubedev.api.parsing.dump_kinds import HOW_TO_DUMP
 from kubedev.api.parsing.kinds import TYPES, Object, Values
+from kubedev.api.parsing.limits import MAX_MANIFEST_BYTES
 from kubedev.api.parsing.pasted_text import Remarks
 from kubedev.api.types.admission_policies import AdmissionPolicy
 from kubedev.api.versions import DRA_ADMIN_ACCESS, NEWEST_VERSION
@@ -167,7 +170,7 @@ def read_dump(names: Iterable[str | Source], progress: Progress | None = None) -
     builder = _Builder(dump)
     for name, data in read_sources(inputs, dump.remarks):
         show_progress(f"reading {name}")
-        with wrap_read_errors(name):
+        with _name_invisible_characters(data, name), wrap_read_errors(name):
             if (device_file := read_node_file(data, name)) is not None:
                 dump.node_files.append(device_file)
                 continue
@@ -188,6 +191,23 @@ def read_dump(names: Iterable[str | Source], progress: Progress | None = None) -
             + " ".join((*dump.uncertain[:1], HOW_TO_DUMP))
         )
     return dump
+
+
+@contextmanager
+def _name_invisible_characters(data: Any, name: str) -> Iterator[None]:
+    """If an invisible character causes a DumpError in a configuration file, add its position to the message."""
+
+    def read_again(text: str) -> None:
+        for entry in parse_entries(text.encode(), name, Remarks()):
+            _Builder(Dump()).add(entry, name)
+
+    try:
+        yield
+    except DumpError as error:
+        text = bytes(data).decode(errors="replace") if len(data) < MAX_MANIFEST_BYTES else ""
+        if ".config.k8s.io" in text and (hint := invisible_character_hint(text, read_again)):
+            raise DumpError(f"{error}\n  {hint}") from None
+        raise
 
 
 class _Builder:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubedev import Cluster
+from kubedev import Cluster, cluster_from
 from kubedev.api.manifests import load
 from kubedev.kubelet.config_file import load_kubelet_configuration
 from kubedev.scheduler.configuration.loading import load_configuration
@@ -70,9 +70,14 @@ def test_a_generated_name_does_not_hide_the_line():
         (load_configuration, "kubescheduler.config.k8s.io/v1", "KubeScheduler", "parallelism\u200b: 4"),
     ],
 )
-def test_configuration_files_get_the_same_hint(read, version, kind, line):
+def test_configuration_files_get_the_same_hint(read, version, kind, line, tmp_path):
+    text = f"apiVersion: {version}\nkind: {kind}Configuration\n{line}\n"
+    (tmp_path / "config.yaml").write_text(text, "utf-8")
+    with pytest.raises(ValueError, match=r"Line 3 .*U\+200B") as raised:
+        read(text)
+    assert "U+200B" in str(raised.value)  # `match` also searches the notes, which print(error) leaves out.
     with pytest.raises(ValueError, match=r"Line 3 .*U\+200B"):
-        read(f"apiVersion: {version}\nkind: {kind}Configuration\n{line}\n")
+        cluster_from(tmp_path / "config.yaml")
 
 
 def test_a_kubelet_that_cant_start_names_the_setting_that_it_ignored():
