@@ -106,6 +106,8 @@ class Dump:
     node_documents: dict[str, Callable[[], Mapping[str, Any]]] = field(default_factory=dict)
     documents: dict[tuple[str, str, str], Callable[[], Mapping[str, Any]]] = field(default_factory=dict)
     server_admitted: set[str] = field(default_factory=set)
+    # The (namespace, kind, name) of each built-in workload from `-f`, even if it's scaled to zero.
+    _applied_workloads: set[tuple[str, str, str]] = field(default_factory=set, init=False, repr=False)
 
     def of(self, kind: str) -> list[Any]:
         """Return the objects of one kind."""

@@ -21,6 +21,7 @@ from kubedev.tools.why._preemption import preemption_of
 from kubedev.tools.why._replicas import Ranking
 from kubedev.tools.why.amounts import amounts_by_name
 from kubedev.tools.why.certainty import Caveats, Verdict, collect_caveats
+from kubedev.tools.why.new_pods import with_own_uid
 from kubedev.tools.why.overflow import describe_overflows
 
 __all__ = ["Placement", "place", "place_with_caveats"]
@@ -209,7 +210,7 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
         if ranking is not None and ranking.rows and pre_enqueue_status.is_success:
             several_fit |= len(ranking.rows) > 1
             placed[key], next_start_index = ranking.choose(next_start_index)
-            view = view.with_pod(replace(pod, node_name=placed[key]))
+            view = view.with_pod(replace(with_own_uid(before, pod), node_name=placed[key]))
             ranking.update(view.state.cache.nodes[placed[key]])
             unschedulable = {}
             continue
@@ -217,8 +218,10 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
         if decision is not None and decision.outcome is Outcome.SCHEDULED:
             several_fit |= decision.found is not None and len(decision.found.feasible) > 1
             next_start_index = decision.next_start
-            view = _reserve(view, decision).with_pod(replace(pod, node_name=decision.node_name))
             placed[key] = decision.node_name
+            view = _reserve(view, decision).with_pod(
+                replace(with_own_uid(before, pod), node_name=placed[key])
+            )
             unschedulable = {}
         else:
             unscheduled_messages[key] = (

@@ -23,6 +23,7 @@ from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.dump.select_pods import SelectedPod
 from kubedev.tools.why._plugins.diagnosis import diagnose_plugin
 from kubedev.tools.why._repeated_rejections import describe_repeated_rejections
+from kubedev.tools.why._running_workloads import warn_about_running_workloads
 from kubedev.tools.why.amounts import amounts_by_name
 from kubedev.tools.why.certainty import Verdict, collect_caveats
 from kubedev.tools.why.findings import (
@@ -163,14 +164,16 @@ def check_combined_fit(
             bypassing += (one.pod, *one.identical_pods)
         elif report["scheduled"] and report["state"] == "pending":
             fitting += (one.pod, *one.identical_pods)
-    view, rejections = send_to_kubelets(view, bypassing)
-    if len(fitting) + len(bypassing) < 2 or not (unscheduled := place(view, fitting).left):
+    after, rejections = send_to_kubelets(view, bypassing)
+    if len(fitting) + len(bypassing) < 2 or not (placement := place(after, fitting)).left:
         return rejections
+    unscheduled = placement.left
     advice = "" if bypassing else " To see where the others would run, use `kubedev place`."
     return [
         f"The pods fit one at a time, but they don't all fit together. That leaves {len(unscheduled)} of "
         f"{len(fitting) + len(bypassing)} without a node: {abbreviate(list(unscheduled), 2)}.{advice}",
         *warn_about_double_counting(dump, (pod for pod in fitting if key_of(pod) in unscheduled)),
+        *warn_about_running_workloads(dump, view, (one.pod for one in selected), placement.failures),
         *rejections,
     ]
 
