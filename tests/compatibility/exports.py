@@ -1,14 +1,10 @@
-"""List every name in every module's `__all__`, with its members and parameters, and compare today's code with a list.
-
-`python -m tests.compatibility.exports FILE.json.gz` writes the list for a release.
-"""
+"""List every name in every module's `__all__`, with its members and parameters, and check such a list."""
 
 import enum
 import gzip
 import importlib
 import inspect
 import json
-import sys
 from pathlib import Path
 
 import kubedev
@@ -94,5 +90,5 @@ def problems(key, entry):
             yield f"{key} lost the parameter {name} of {member}"
 
 
-if __name__ == "__main__":
-    Path(sys.argv[1]).write_bytes(gzip.compress(json.dumps(dict(exports())).encode(), mtime=0))
+def write(file):
+    file.write_bytes(gzip.compress(json.dumps(dict(exports())).encode(), mtime=0))

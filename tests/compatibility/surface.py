@@ -7,6 +7,7 @@
     stored  a file format, or a class that an exported run names
 
 A name is followed by its signature, by `[value]`, or by `[module]`. A default that isn't a plain value is `...`.
+`freeze` only writes `cli` lines, because `exports.json.gz` has the names.
 """
 
 import argparse
@@ -23,7 +24,7 @@ from inspect import Parameter
 from unittest import mock
 
 import kubedev
-from kubedev.__main__ import main
+from kubedev.__main__ import COMMANDS, main
 
 FIELD = object()
 POSITIONAL = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
@@ -142,6 +143,22 @@ def parser_of(*command):
         except Captured as captured:
             return captured.args[0]
     return None
+
+
+def command_lines():
+    """Yield a `cli` line for each command, argument and flag."""
+    yield "cli kubedev --version"
+    for command in COMMANDS:
+        yield f"cli kubedev {command}"
+        for action in parser_of(command)._actions:
+            details = [] if action.nargs == 0 else [f"VALUE{action.nargs or ''}"]
+            if action.choices:
+                details.append("{" + ",".join(sorted(map(str, action.choices))) + "}")
+            if action.required and action.option_strings:
+                details.append("required")
+            for name in action.option_strings or [f"<{action.metavar or action.dest}>"]:
+                if name not in ("-h", "--help"):
+                    yield " ".join(["cli kubedev", command, name, *details])
 
 
 def command_problem(words):

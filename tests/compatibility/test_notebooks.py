@@ -4,17 +4,14 @@ Select one with `-k`, for example `pytest tests/compatibility/test_notebooks.py 
 """
 
 import json
-import os
 import shutil
-import subprocess
-import sys
-from pathlib import Path
 
 import pytest
 
 from kubedev.compat import exercises
 from kubedev.lab import manifests
 from kubedev.tools.lab_copies import prepare_student_copy
+from tests.compatibility.frozen_notebooks import code_of, latest_copy, run_in
 from tests.compatibility.releases import COMMITS, EARLY_COMMITS, RELEASED, each_early_release
 from tests.conftest import ROOT
 
@@ -33,9 +30,7 @@ def recorded_for(notebook, file="notebooks.json"):
 
 def stored(path):
     """Find a release's notebook or manifests. If they didn't change, they are in an earlier release's folder."""
-    so_far = COMMITS[: COMMITS.index(path.parents[1].name) + 1]
-    copies = (RELEASED / commit / "labs" / path.name for commit in reversed(so_far))
-    return next(copy for copy in copies if copy.exists())
+    return latest_copy(path.name, COMMITS[: COMMITS.index(path.parents[1].name) + 1])
 
 
 def lessons_with_the_same_code():
@@ -47,27 +42,12 @@ def lessons_with_the_same_code():
     for commit in COMMITS[len(EARLY_COMMITS) :]:
         for name in json.loads((RELEASED / commit / "solved-cells.json").read_text("utf-8")):
             notebook = RELEASED / commit / "labs" / name
-            cells = [
-                (cell["id"], "".join(cell["source"]), "expect-error" in cell["metadata"].get("tags", ()))
-                for cell in json.loads(stored(notebook).read_text("utf-8"))["cells"]
-                if cell["cell_type"] == "code"
-            ]
-            code = repr(cells).replace("%block_real_kubectl\\n", "")
+            code = repr(code_of(stored(notebook))).replace("%block_real_kubectl\\n", "")
             folder = stored(notebook.with_name("manifests"))
             files = [file.read_bytes() for file in sorted(folder.iterdir()) if file.stem in code]
             key = notebook.name, code, repr(recorded_for(notebook, "solved-cells.json")), *files
             groups.setdefault(key, []).append(notebook)
     return list(groups.values())
-
-
-def run_in(folder, notebook, *solved_cells):
-    # Each plugin is a new process, which would take a second to compile kubedev if it couldn't cache bytecode.
-    environment = {key: value for key, value in os.environ.items() if key != "PYTHONDONTWRITEBYTECODE"}
-    environment["IPYTHONDIR"] = str(folder / ".ipython")
-    script, output = Path(__file__).with_name("run_notebook.py"), folder / "result.json"
-    command = [sys.executable, "-P", script, notebook, output, *solved_cells]
-    subprocess.run(command, cwd=folder, env=environment, check=True)
-    return json.loads(output.read_text("utf-8"))
 
 
 def assert_same_as_released(notebook, result):
