@@ -15,6 +15,7 @@ COMMITS = (
     "9c41abdf",  # 0.5.0
     "81f26cae",  # 0.5.1
     "a3e425c7",  # 0.5.2
+    "15565211",  # 0.5.14
 )
 """The releases that are recorded in full, oldest first. `freeze` prints the line for a new one.
 
