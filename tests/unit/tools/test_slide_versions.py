@@ -95,8 +95,9 @@ def test_the_summary_is_followed_by_a_few_whole_bullets_with_versions(number):
     assert 1 <= len(bullets) <= 4
     assert all(re.search(r"\d\.\d\d", bullet) for bullet in bullets)
     source = next(cell.source for cell in notebook.cells if cell.id == newer.cell)
+    without_markup = re.sub(r"[`\[]|\]\(.*?\)", "", source)
     assert [text.split()[-1] for text in bullets] == [
-        line.replace("`", "").split()[-1] for line in source.splitlines() if line.startswith("- ")
+        line.split()[-1] for line in without_markup.splitlines() if line.startswith("- ")
     ]
 
 
