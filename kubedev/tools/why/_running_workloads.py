@@ -19,8 +19,9 @@ NAME_LABELS = {"JobSet": f"{JOBSET}/jobset-name", "LeaderWorkerSet": f"{LWS}/nam
 def warn_about_running_workloads(
     dump: Dump, view: SchedulerView, pods: Iterable[Pod], failures: Mapping[str, Decision]
 ) -> Iterator[str]:
-    """Yield one warning if a pod in `failures` would fit by itself, with or without those workloads' running pods.
+    """Yield one warning that names the running workloads from `-f`, if they may be in the way of a pod in `failures`.
 
+    That is so if the pod fits by itself, either in the cluster as it is or once their running pods are removed.
     `pods` are all the pods that the user asked about, and `view` is the cluster without them.
     """
     if not failures:
