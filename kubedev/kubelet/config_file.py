@@ -18,6 +18,8 @@ from kubedev.api.gocompat.numbers import NumberError, format_duration, parse_dur
 from kubedev.api.gocompat.text import quote
 from kubedev.api.names import MEMORY, is_huge_page_resource_name
 from kubedev.api.parsing._invisible import invisible_character_hint
+from kubedev.api.parsing.pasted_text import Remarks
+from kubedev.api.parsing.reader import objects_in
 from kubedev.api.parsing.yaml_reader import YAMLError, documents
 from kubedev.api.versions import MERGE_EVICTION_DEFAULTS, find_version
 from kubedev.kubelet.config import OPT_IN_GATES, KubeletConfig, StringPairs
@@ -86,19 +88,14 @@ def _read_text(text: str, source: str, machine: KubeletConfig | None) -> Kubelet
             raise KubeletConfigurationError(
                 f"{source}: the file is empty. Add `apiVersion: {version}` and `kind: {kind}`."
             )
-        return _read_document(_unwrap_configz(document.value), machine or KubeletConfig())
+        values = document.value
+        if Fields.of(values).child("kubeletconfig").values:  # an answer from /configz
+            _, values = next(objects_in(values, source, Remarks()), ("", None))
+        return _read_document(values, machine or KubeletConfig())
     except YAMLError as error:
         raise KubeletConfigurationError(f"{source}: error converting YAML to JSON: yaml: {error}") from None
     except FieldError as error:
         raise KubeletConfigurationError(f"{source}: {error}") from None
-
-
-def _unwrap_configz(values: Any) -> Any:
-    """Return the configuration in an answer from a kubelet's /configz. Any other document is returned unchanged."""
-    if not isinstance(values, Mapping) or list(values) != ["kubeletconfig"]:
-        return values
-    version, kind = API_VERSION_AND_KIND
-    return {"apiVersion": version, "kind": kind, **Fields.of(values["kubeletconfig"], "kubeletconfig").values}
 
 
 def kubelet_configuration_reader(
