@@ -21,18 +21,16 @@ def warn_about_running_workloads(
 ) -> Iterator[str]:
     """Yield one warning that names the running workloads from `-f`, if they may be in the way of a pod in `failures`.
 
-    That is so if the pod fits by itself, either in the cluster as it is or once their running pods are removed.
+    They may be in its way if it fits by itself, either in the cluster as it is or once their running pods are removed.
     `pods` are all the pods that the user asked about, and `view` is the cluster without them.
     """
-    if not failures:
-        return
     applied = dump._applied_workloads | {_applied_as(pod) for pod in pods if _is_new(dump, pod)}
-    if not applied:
+    if not failures or not applied:
         return
     running = [one.pod for info in view.nodes for one in info.pods if _applied_as(one.pod) in applied]
     owners = set(map(workload_of, running))  # `warn_about_double_counting` covers these workloads' own pods.
     left = (failure.pod for failure in failures.values() if workload_of(failure.pod) not in owners)
-    # A DaemonSet's pods share a template, but each has an affinity for its own node.
+    # Try one pod for each template. A DaemonSet's pods are all tried, because each has an affinity for its own node.
     samples = {(template_key(pod), id(pod.affinity)): pod for pod in left}.values()
     if not running or not samples:
         return
@@ -47,6 +45,7 @@ def warn_about_running_workloads(
 
 
 def _applied_as(pod: Pod) -> tuple[str, str, str]:
+    """Like `workload_of`, but also recognize the workloads in `NAME_LABELS`."""
     for kind, label in NAME_LABELS.items():
         if label in pod.labels:
             return pod.namespace, kind, pod.labels[label]

@@ -218,10 +218,9 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
         if decision is not None and decision.outcome is Outcome.SCHEDULED:
             several_fit |= decision.found is not None and len(decision.found.feasible) > 1
             next_start_index = decision.next_start
+            bound = replace(with_own_uid(before, pod), node_name=decision.node_name)
+            view = _reserve(view, decision).with_pod(bound)
             placed[key] = decision.node_name
-            view = _reserve(view, decision).with_pod(
-                replace(with_own_uid(before, pod), node_name=placed[key])
-            )
             unschedulable = {}
         else:
             unscheduled_messages[key] = (
