@@ -11,6 +11,12 @@ from tests.support.why_world import dump, node, pod
 from tests.unit.tools.why.reports import mentions
 
 NODES = [node(f"gpu-{number}", cpu="64", gpu="8") for number in (1, 2)]
+JOB_SET = {
+    "apiVersion": "jobset.x-k8s.io/v1alpha2",
+    "kind": "JobSet",
+    "metadata": {"name": "serve"},
+    "spec": {"replicatedJobs": [{"name": "main", "template": {"spec": workload("Job", 1)["spec"]}}]},
+}
 each_command = pytest.mark.parametrize("command", ["place", "why"])
 
 
@@ -37,6 +43,11 @@ def running(kind, name="serve", on="gpu-1", labels=None):
 
 def named(name, manifest):
     return manifest | {"metadata": {"name": name}}
+
+
+def leader_worker_set(name, size=1, gpus=1):
+    spec = {"leaderWorkerTemplate": {"size": size, "workerTemplate": template(gpus)}}
+    return named(name, {"apiVersion": "leaderworkerset.x-k8s.io/v1", "kind": "LeaderWorkerSet", "spec": spec})
 
 
 def job(gpus=8, pods=1, **spec):
@@ -71,15 +82,36 @@ def test_one_warning_names_only_the_workloads_that_are_running(run, command):
 
 
 @each_command
-def test_a_workload_is_recognized_if_its_pods_have_another_owner(run, command):
-    group = {
-        "apiVersion": "leaderworkerset.x-k8s.io/v1",
-        "kind": "LeaderWorkerSet",
-        "metadata": {"name": "serve"},
-        "spec": {"replicas": 1, "leaderWorkerTemplate": {"size": 1, "workerTemplate": template()}},
-    }
-    existing = [running("StatefulSet", labels={"leaderworkerset.sigs.k8s.io/name": "serve"})]
-    assert mentions(run(command, existing, group, job())["uncertain"], "LeaderWorkerSet", "default/serve")
+@pytest.mark.parametrize(
+    ("group", "owner", "label"),
+    [
+        (leader_worker_set("serve"), "StatefulSet", "leaderworkerset.sigs.k8s.io/name"),
+        (JOB_SET, "Job", "jobset.sigs.k8s.io/jobset-name"),
+    ],
+)
+def test_a_workload_is_recognized_if_its_pods_have_another_owner(run, command, group, owner, label):
+    existing = [running(owner, labels={label: "serve"})]
+    assert mentions(run(command, existing, group, job())["uncertain"], group["kind"], "default/serve")
+
+
+@each_command
+def test_a_pod_that_must_run_next_to_the_running_pods_gets_the_doubt(run, command):
+    """The Job only fits next to `serve`, whose node has room for it unless the second copy goes there."""
+    term = {"labelSelector": {"matchLabels": {"app": "serve"}}, "topologyKey": "kubernetes.io/hostname"}
+    train = job(gpus=7, affinity={"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}})
+    del train["spec"]["template"]["metadata"]
+    serve = workload("Deployment", 1, nodeSelector={"kubernetes.io/hostname": "gpu-1"})
+    assert mentions(run(command, [running("Deployment")], serve, train)["uncertain"], "default/serve")
+
+
+@each_command
+@pytest.mark.parametrize(("own", "full"), [("gpu-1", "gpu-2"), ("gpu-2", "gpu-1")])
+def test_each_pod_of_a_daemon_set_is_tried_on_its_own_node(run, command, own, full):
+    daemon_set = named("agent", workload("DaemonSet", gpus=8))
+    del daemon_set["spec"]["replicas"]
+    existing = [running("Deployment", on=own), running("Deployment", "other", full)]
+    report = run(command, existing, workload("Deployment", 0), daemon_set)
+    assert mentions(report["uncertain"], "default/serve")
 
 
 @each_command
@@ -104,20 +136,27 @@ def test_a_workloads_own_pods_get_only_one_warning(run, command):
     assert len(run(command, existing, workload("Deployment", 2, gpus=8))["uncertain"]) == 1
 
 
-def test_more_pods_without_a_node_need_no_more_scheduling_cycles(run, monkeypatch):
+@pytest.mark.parametrize(
+    "too_large",
+    [lambda pods: job(gpus=16, pods=pods), lambda pods: leader_worker_set("train", pods, gpus=16)],
+    ids=["equal pods", "pods with different labels"],
+)
+def test_more_pods_without_a_node_need_no_more_scheduling_cycles(run, monkeypatch, too_large):
+    """`place` itself needs a cycle for each pod with different labels, so those cycles don't count."""
     cycles, decide = [], SchedulerView.decide
 
     def counting(view, pod, *arguments, **options):
-        cycles.append(pod.name)
+        if options.get("preempting") is False or "job-name" in pod.labels:
+            cycles.append(pod.name)
         return decide(view, pod, *arguments, **options)
 
     def count_cycles(pods):
         cycles.clear()
-        run("place", [running("Deployment")], workload("Deployment", 1), job(gpus=16, pods=pods))
+        run("place", [running("Deployment")], workload("Deployment", 1), too_large(pods))
         return len(cycles)
 
     monkeypatch.setattr(SchedulerView, "decide", counting)
-    assert count_cycles(40) == count_cycles(1)
+    assert count_cycles(40) == count_cycles(2) > 0
 
 
 @each_command
