@@ -25,7 +25,9 @@ def freeze(commit, repository=ROOT, released=RELEASED):
         full_hash = git(repository, "rev-parse", "--verify", "--end-of-options", f"{commit}^{{commit}}")
         source = git(repository, "show", f"{full_hash}:kubedev/__init__.py")
     except (OSError, subprocess.CalledProcessError):
-        sys.exit(f"git finds no commit of kubedev named {commit!r}. Pass a hash or a tag, in a full clone.")
+        sys.exit(
+            f"Can't find the commit {commit!r}. Pass a release's hash or tag, in a clone with its history."
+        )
     name = next(
         (folder.name for folder in released.iterdir() if full_hash.startswith(folder.name)), full_hash[:8]
     )

@@ -36,7 +36,7 @@ def record_names(folder):
 
 
 def record_run(folder):
-    """Export a run in which a Deployment is spread against the scoring strategy, a GPU fails and a kubelet restarts."""
+    """Export a run in which spreading outvotes packing, a GPU fails and a kubelet restarts."""
     name = "history-deployment.json.gz"
     with Cluster(nodes=2, transport="memory", scheduler=scheduler_config("MostAllocated", [GPU])) as cluster:
         for node in ("gpu-node-1", "gpu-node-2"):
@@ -68,7 +68,7 @@ def record_results(folder):
 
 
 def store_changed_files(folder, earlier):
-    """Store a notebook or the manifests only if the earlier releases' latest copy can't stand in for them."""
+    """Store each notebook whose code differs from the latest stored copy, and the manifests if they differ."""
 
     def contents(manifests):
         return {file.name: file.read_text("utf-8") for file in manifests.iterdir()}
