@@ -98,7 +98,7 @@ def prepare_work_folder(*, upgrade: bool = True) -> Path:
 def prepare_student_copy(folder: Path, *, mine: bool = False) -> Path:
     """Create or update a student copy. It has no instructor notes, and its exercises don't reveal solutions.
 
-    The copy has the original labs. With `mine=True`, it has the labs in your work folder, including your edits.
+    The copy has the original labs. With `mine=True`, it also has what you edited or added in your work folder.
     If someone else made the copy with `mine=True`, it only gets its missing files, so that it keeps their edits.
     """
     return _copy_for_students(folder, mine=mine, warn_if_used=False)
@@ -115,7 +115,13 @@ def _copy_for_students(folder: Path, *, mine: bool, warn_if_used: bool) -> Path:
         ignore = shutil.ignore_patterns(*INSTRUCTOR_ONLY_PATTERNS, "__pycache__")
         shutil.copytree(packaged_labs_dir(), without_notes, ignore=ignore)
         if mine and is_installed() and work_folder().is_dir():
-            shutil.copytree(work_folder(), without_notes, ignore=ignore, dirs_exist_ok=True)
+            shutil.copytree(
+                work_folder(),
+                without_notes,
+                ignore=ignore,
+                copy_function=_copy_unless_outdated,
+                dirs_exist_ok=True,
+            )
         edited = _prepare_notebooks(without_notes, mine=mine)
         if is_handout:
             _warn("lab.handout", folder=folder)
@@ -142,6 +148,11 @@ def _copy_for_students(folder: Path, *, mine: bool, warn_if_used: bool) -> Path:
     if warn_if_used and (used := _signs_of_use(folder, fresh | copied if is_handout else fresh)):
         _warn("lab.used", folder=folder, names=abbreviate(used, 6))
     return folder
+
+
+def _copy_unless_outdated(source: str, target: str) -> None:
+    if not _is_only_outdated(Path(source).relative_to(work_folder()).as_posix()):
+        shutil.copy2(source, target)
 
 
 def _signs_of_use(folder: Path, expected: dict[str, str]) -> list[str]:
@@ -190,7 +201,7 @@ def _prepare_notebooks(copy: Path, *, mine: bool) -> list[str]:
         text = original(packaged_labs_dir() / notebook.name)
         if text is None:
             _warn("lab.no-original", name=notebook.name)
-        elif (own := work_folder() / notebook.name).is_file() and _differs(own, text):
+        elif (own := work_folder() / notebook.name).is_file() and _has_edits(own, text):
             edited.append(notebook.name)
         _write_for_students(
             read_notebook(notebook) if text is None or mine else parse_notebook(text), notebook
@@ -221,15 +232,25 @@ def _without_badges(course_page: str) -> str:
     )
 
 
-def _differs(notebook: Path, text: str) -> bool:
-    return fingerprint(notebook) != _fingerprint(text.encode(), is_notebook=True)
-
-
 def _has_edits(notebook: Path, text: str) -> bool:
     """Return whether the user has edited a lab. `text` is its original. A copy that is only outdated has no edits."""
-    released = json.loads(read_file(RELEASED_FINGERPRINTS_FILE)).get(notebook.name, [])
-    copied = _read_fingerprints(notebook.parent).get(notebook.name)
-    return _differs(notebook, text) and fingerprint(notebook) not in (copied, *released)
+    differs = fingerprint(notebook) != _fingerprint(text.encode(), is_notebook=True)
+    return differs and not _is_unedited_copy(notebook.parent, notebook.name)
+
+
+def _is_only_outdated(name: str) -> bool:
+    """Return whether a file in the work folder differs from the installed one, although the user hasn't edited it."""
+    installed = packaged_labs_dir() / name
+    return (
+        installed.is_file()
+        and fingerprint(installed) != fingerprint(work_folder() / name)
+        and _is_unedited_copy(work_folder(), name)
+    )
+
+
+def _is_unedited_copy(folder: Path, name: str) -> bool:
+    released = json.loads(read_file(RELEASED_FINGERPRINTS_FILE)).get(name, [])
+    return fingerprint(folder / name) in (_read_fingerprints(folder).get(name), *released)
 
 
 def _warn(key: str, **values: object) -> None:

@@ -446,6 +446,66 @@ def test_slides_find_no_edits_in_a_missing_or_outdated_copy(packaged, named_by_s
     assert named_by_slides() == []
 
 
+@pytest.fixture
+def outdated(packaged):
+    """A work folder from before an upgrade, in which the first lab was edited and the second was only run."""
+    folder = prepare_work_folder()
+    edit(folder / FIRST)
+    run_and_save(folder / SECOND)
+    release(packaged, "v2")
+    return folder
+
+
+def contents(folder):
+    return {file: (folder / file).read_bytes() for file in notebooks.visible_files(folder)}
+
+
+@pytest.mark.parametrize(("options", "first"), [([], "v2"), (["--mine"], "v1 # mine")])
+def test_a_student_copy_has_the_installed_version_of_outdated_files(outdated, capsys, options, first):
+    before = contents(outdated)
+    assert re.findall(r"[\w-]+\.ipynb", copy_only(capsys, *options)) == [FIRST]
+    assert [sources(Path("class", name)) for name in (FIRST, SECOND)] == [[first], ["v2"]]
+    assert Path("class/docs/page.md").read_text("utf-8") == "v2"
+    assert contents(outdated) == before
+
+
+def test_a_handout_keeps_an_edited_page_and_a_file_that_the_new_release_lacks(packaged, outdated, capsys):
+    (outdated / "docs/page.md").write_text("mine", "utf-8")
+    (packaged / SECOND).unlink()
+    copy_only(capsys, "--mine")
+    assert Path("class/docs/page.md").read_text("utf-8") == "mine"
+    assert sources(Path("class", SECOND))[0] == "v1"
+
+
+@pytest.mark.parametrize("record", ["{", json.dumps({FIRST: ["x"]})])
+def test_a_handout_keeps_an_edit_if_the_record_is_damaged(outdated, capsys, record):
+    (outdated / FINGERPRINTS_FILE).write_text(record, "utf-8")
+    assert FIRST in copy_only(capsys, "--mine")
+    assert sources(Path("class", FIRST)) == ["v1 # mine"]
+
+
+@pytest.mark.parametrize(
+    ("labs", "expected"),
+    [
+        ([], ["v1 # mine", "v2"]),
+        (["01", "00"], ["v2", "v1 # mine"]),
+        ([f"kubedev-labs/{SECOND}"], ["v1"]),
+    ],
+)
+def test_slides_only_use_an_outdated_lab_if_it_is_given_by_its_path(outdated, monkeypatch, labs, expected):
+    before, ran = contents(outdated), []
+
+    def record(notebook, document):
+        assert notebook.parent == outdated, "the lab has to find the manifests that the instructor edited"
+        ran.append(document.cells[0].source)
+        return document, {}
+
+    monkeypatch.setattr(slides, "record", record)
+    monkeypatch.setattr(slides, "exit_on_signals", lambda _message: None)
+    assert slides.main([*labs, "--mine"]) == 0
+    assert (ran, contents(outdated)) == (expected, before)
+
+
 def test_reset_restores_the_courses_labs_and_names_the_other_notebooks(beside_copies, capsys):
     others = {
         one: one.read_bytes() for one in beside_copies.glob("*.ipynb") if one.name not in (FIRST, SECOND)
