@@ -6,8 +6,8 @@ from tests.conftest import ROOT
 from tests.support.builders import node_document
 from tests.support.replicas import GPU
 
-MANY_NODES = [node_document(f"gpu-{number}", allocatable={GPU: "8"}) for number in range(96)]
-"""Spreading gets stronger with more nodes, but with over 100, the scheduler only scores a sample of them."""
+MANY_NODES = [node_document(f"gpu-{number}", allocatable={GPU: "8"}) for number in range(300)]
+"""Spreading gets stronger with more nodes, and with over 100, the scheduler only scores a sample by default."""
 
 
 def lab_cells():

@@ -2,6 +2,7 @@
 
 import re
 from pathlib import Path
+from unittest.mock import Mock
 from xml.etree import ElementTree
 
 import pytest
@@ -11,6 +12,7 @@ from kubedev import Cluster, cluster_from
 from kubedev.course import lab10 as lab
 from kubedev.course import load_lesson
 from kubedev.course.gpu_jobs import PodSketch, make_node, run_scheduling_cycle, start_cluster
+from kubedev.course.lab10.exercises import packing_the_wrong_thing
 from kubedev.course.lab10.profiles import gpu_score, load_profile
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.views.diagrams.scheduling.cycle import draw_cycle
@@ -115,8 +117,16 @@ def test_the_labs_configuration_packs_only_workloads_with_gpus(packing_cluster, 
     assert sorted(replicas_per_node(packing_cluster).values()) == counts
 
 
-def test_the_labs_configuration_packs_a_deployment_on_a_large_cluster(tmp_path):
-    objects = [*MANY_NODES, yaml.safe_load(lab_configuration())]
+def solution_configuration():
+    """Return the configuration that the exercise's solution passes to kubectl."""
+    cluster = Mock()
+    packing_the_wrong_thing().solution(cluster)
+    return cluster.kubectl.call_args.kwargs["stdin"]
+
+
+@pytest.mark.parametrize("configuration", [lab_configuration, solution_configuration])
+def test_the_labs_configuration_packs_a_deployment_on_a_large_cluster(tmp_path, configuration):
+    objects = [*MANY_NODES, yaml.safe_load(configuration())]
     manifest = dump(tmp_path, workload("Deployment", 6), name="new.json")
     placement = cluster_from(dump(tmp_path, *objects)).place(manifest)
     assert [count for _, _, count in placement.nodes] == [6]
@@ -134,6 +144,15 @@ def test_the_section_on_weights_shows_the_points_that_its_text_names(weight, is_
     leads = {name: int(first) - int(empty) for name, first, empty in rows if first != empty}
     assert leads == {"NodeResourcesFit": 13 * weight, "PodTopologySpread": -134, "Total": 13 * weight - 134}
     assert names["decision"].node_name == names["first" if is_packed else "empty"]
+
+
+@pytest.mark.parametrize("count", [2, 200])
+def test_the_section_on_weights_works_with_another_number_of_nodes(count):
+    cell = lab_cells()["spreading"].replace("weight = 10", "weight = 30")
+    names = {"Cluster": Cluster}
+    exec(cell.replace("nodes = 32", f"nodes = {count}"), names)
+    assert (len(names["totals"]), names["decision"].node_name) == (count, names["first"])
+    assert "nodes" not in names, "earlier cells need that variable when the reader runs them again"
 
 
 def test_the_explorers_use_the_notebooks_weights(packing_cluster):
