@@ -13,6 +13,7 @@ from typing import Any
 
 from kubedev.api.defaults import apply_gates, default_node, default_pod, is_from_api_server
 from kubedev.api.field_reader import FieldError, Fields
+from kubedev.api.immutable import replace
 from kubedev.api.objects import Node, Pod
 from kubedev.api.parsing._invisible import invisible_character_hint
 from kubedev.api.parsing.custom_workloads import is_custom_workload
@@ -23,6 +24,7 @@ from kubedev.api.parsing.pasted_text import Remarks
 from kubedev.api.types.admission_policies import AdmissionPolicy
 from kubedev.api.versions import DRA_ADMIN_ACCESS, NEWEST_VERSION
 from kubedev.tools.dump import documents
+from kubedev.tools.dump._shared_uids import separate_dumped_pods
 from kubedev.tools.dump.documents import Entry, parse_entries
 from kubedev.tools.dump.negative_amounts import checked_node, checked_pod
 from kubedev.tools.dump.node_files import NodeFile, read_node_file
@@ -108,6 +110,8 @@ class Dump:
     server_admitted: set[str] = field(default_factory=set)
     # The (namespace, kind, name) of each built-in workload from `-f`, even if it's scaled to zero.
     _applied_workloads: set[tuple[str, str, str]] = field(default_factory=set, init=False, repr=False)
+    # The UIDs that several pods had in the input.
+    _shared_uids: set[str] = field(default_factory=set, init=False, repr=False)
 
     def of(self, kind: str) -> list[Any]:
         """Return the objects of one kind."""
@@ -138,7 +142,7 @@ class Dump:
         found = self.pods[key]
         if found.manifest.get("kind"):
             return found
-        complete_pod = Pod.parse(self.pod_documents[key]())
+        complete_pod = replace(Pod.parse(self.pod_documents[key]()), uid=found.uid)
         return apply_gates(
             complete_pod if is_from_api_server(complete_pod.manifest) else default_pod(complete_pod),
             self.gates,
@@ -185,6 +189,7 @@ def read_dump(names: Iterable[str | Source], progress: Progress | None = None) -
                     what = f"{entry.kind} {entry.namespace}/{entry.name}".replace(" /", " ")
                     raise DumpError(f"{name}: {what}: {error}") from None
     builder.finish()
+    separate_dumped_pods(dump)
     if not (dump.objects or dump.node_files or dump.scheduler or dump.kubelet):
         given = (one.name if isinstance(one, Source) else one for one in inputs)
         listed = ", ".join("standard input" if name == STANDARD_INPUT else name for name in given)

@@ -210,7 +210,7 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
         if ranking is not None and ranking.rows and pre_enqueue_status.is_success:
             several_fit |= len(ranking.rows) > 1
             placed[key], next_start_index = ranking.choose(next_start_index)
-            view = view.with_pod(replace(with_own_uid(before, pod), node_name=placed[key]))
+            view = view.with_pod(replace(with_own_uid(view, pod), node_name=placed[key]))
             ranking.update(view.state.cache.nodes[placed[key]])
             unschedulable = {}
             continue
@@ -218,7 +218,7 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
         if decision is not None and decision.outcome is Outcome.SCHEDULED:
             several_fit |= decision.found is not None and len(decision.found.feasible) > 1
             next_start_index = decision.next_start
-            bound = replace(with_own_uid(before, pod), node_name=decision.node_name)
+            bound = replace(with_own_uid(view, pod), node_name=decision.node_name)
             view = _reserve(view, decision).with_pod(bound)
             placed[key] = decision.node_name
             unschedulable = {}
