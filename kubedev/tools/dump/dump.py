@@ -22,6 +22,7 @@ from kubedev.api.parsing.kinds import TYPES, Object, Values
 from kubedev.api.parsing.limits import MAX_MANIFEST_BYTES
 from kubedev.api.parsing.pasted_text import Remarks
 from kubedev.api.types.admission_policies import AdmissionPolicy
+from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.versions import DRA_ADMIN_ACCESS, NEWEST_VERSION
 from kubedev.tools.dump import documents
 from kubedev.tools.dump._shared_uids import separate_dumped_pods
@@ -108,8 +109,12 @@ class Dump:
     node_documents: dict[str, Callable[[], Mapping[str, Any]]] = field(default_factory=dict)
     documents: dict[tuple[str, str, str], Callable[[], Mapping[str, Any]]] = field(default_factory=dict)
     server_admitted: set[str] = field(default_factory=set)
-    # The (namespace, kind, name) of each built-in workload from `-f`, even if it's scaled to zero.
-    _applied_workloads: set[tuple[str, str, str]] = field(default_factory=set, init=False, repr=False)
+    # Each built-in workload from `-f`, by (namespace, kind, name), even if it's scaled to zero.
+    _applied_workloads: dict[tuple[str, str, str], Workload] = field(
+        default_factory=dict, init=False, repr=False
+    )
+    # The pods from `-f` that set `nodeName`, and so get no verdict from the scheduler.
+    _pinned_pods: list[Pod] = field(default_factory=list, init=False, repr=False)
     # The UIDs that several pods had in the input.
     _shared_uids: set[str] = field(default_factory=set, init=False, repr=False)
 

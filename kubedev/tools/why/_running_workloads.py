@@ -1,10 +1,15 @@
-"""Notice when a workload from `-f` that is already running may be what keeps another new pod off the nodes."""
+"""Notice when the result may be wrong because a workload from `-f` is already running."""
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 
+from kubedev.api.immutable import replace
+from kubedev.api.matching.pod_affinity_terms import matches_all, parse_affinity_terms
 from kubedev.api.objects import Pod
 from kubedev.api.parsing.custom_workloads import JOBSET, LWS
+from kubedev.api.types.workloads import workload_spec
 from kubedev.scheduler.cycle import Decision
+from kubedev.scheduler.event_handlers import FINISHED_PHASES
 from kubedev.tools.dump.admit import template_key
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
@@ -24,7 +29,8 @@ def warn_about_running_workloads(
     They may be in its way if it fits by itself, either in the cluster as it is or once their running pods are removed.
     `pods` are all the pods that the user asked about, and `view` is the cluster without them.
     """
-    applied = dump._applied_workloads | {_applied_as(pod) for pod in pods if _is_new(dump, pod)}
+    pods = list(pods)
+    applied = dump._applied_workloads.keys() | {_applied_as(pod) for pod in pods if _is_new(dump, pod)}
     if not failures or not applied:
         return
     running = [one.pod for info in view.nodes for one in info.pods if _applied_as(one.pod) in applied]
@@ -34,14 +40,55 @@ def warn_about_running_workloads(
     samples = {(template_key(pod), id(pod.affinity)): pod for pod in left}.values()
     if not running or not samples:
         return
+    partners = {_template_and_labels(pod): pod for pod in (*pods, *dump._pinned_pods)}
+    trials = [_without_affinity_for(partners, pod, view) for pod in samples]
     emptied, _, _ = remove_pods(running)(view, running[0])
-    if any(one.decide(pod, preempting=False).node_name for one in (emptied, view) for pod in samples):
+    if any(one.decide(pod, preempting=False).node_name for one in (emptied, view) for pod in trials):
         names = sorted({f"{kind} {namespace}/{name}" for namespace, kind, name in map(_applied_as, running)})
         yield (
             f"These workloads from -f are already running: {abbreviate(names, 10)}. kubedev counted their existing "
             "pods in addition to the new ones, so a real update may leave more room for other pods. "
             "If a workload hasn't changed, leave it out of -f."
         )
+
+
+def warn_about_missing_replicas(dump: Dump) -> Iterator[str]:
+    """Yield a warning for each workload from `-f` that leaves out `replicas`, but has several pods in the dump."""
+    unsized = {
+        key
+        for key, one in dump._applied_workloads.items()
+        if one.kind in ("Deployment", "StatefulSet", "ReplicaSet") and not workload_spec(one).has("replicas")
+    }
+    if not unsized:
+        return
+    # Count by owner, because during a rollout, a Deployment with one replica has a pod in each of two ReplicaSets.
+    counts = Counter(
+        (workload_of(pod), (pod.namespace, owner.kind, owner.name))
+        for pod in dump.pods.values()
+        for owner in pod.owner_references
+        if owner.controller and pod.phase not in FINISHED_PHASES and pod.deletion_timestamp is None
+    )
+    scaled = {key for workload_and_owner, count in counts.items() if count > 1 for key in workload_and_owner}
+    for namespace, kind, name in sorted(unsized & scaled):
+        yield (
+            f"{kind} {namespace}/{name} has several pods, but its manifest doesn't set `replicas`, so kubedev "
+            "counted only one new pod. To check them all, set `replicas` in a copy of the manifest."
+        )
+
+
+def _without_affinity_for(partners: Mapping[object, Pod], pod: Pod, view: SchedulerView) -> Pod:
+    """Remove a pod's pod affinity if it matches one of the `partners`, because the trials leave those pods out."""
+    if not pod.affinity or not pod.affinity.pod_affinity:
+        return pod
+    terms = parse_affinity_terms(pod).with_namespaces(view.snapshot.context.namespace_labels)
+    own_key = _template_and_labels(pod)  # An identical pod is no help, because it needs the same partner.
+    if any(key != own_key and matches_all(terms.required_affinity, one) for key, one in partners.items()):
+        return replace(pod, affinity=replace(pod.affinity, pod_affinity=None))
+    return pod
+
+
+def _template_and_labels(pod: Pod) -> object:
+    return template_key(pod), frozenset(pod.labels.items())
 
 
 def _applied_as(pod: Pod) -> tuple[str, str, str]:

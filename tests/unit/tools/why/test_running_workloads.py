@@ -130,6 +130,107 @@ def test_a_job_stays_certain_to_fail_if_other_workloads_are_in_its_way(run, comm
     assert run(command, [running("Deployment"), *others], workload("Deployment", 1), job())["certain"]
 
 
+def without_replicas(kind):
+    manifest = workload(kind)
+    del manifest["spec"]["replicas"]
+    return manifest
+
+
+@each_command
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "ReplicaSet"])
+@pytest.mark.parametrize("second_node", ["gpu-2", ""], ids=["running", "pending"])
+def test_a_scaled_workload_without_replicas_is_uncertain(run, command, kind, second_node):
+    existing = [running(kind), running(kind, on=second_node)]
+    for manifest in (without_replicas(kind), workload(kind, None)):
+        assert mentions(run(command, existing, manifest)["uncertain"], kind, "default/serve", "replicas")
+    assert run(command, existing, workload(kind, 1))["certain"]
+
+
+def test_a_deployments_replica_set_without_replicas_is_uncertain(run):
+    existing = [running("Deployment"), running("Deployment", on="gpu-2")]
+    report = run("place", existing, named("serve-abc", without_replicas("ReplicaSet")))
+    assert mentions(report["uncertain"], "default/serve-abc", "replicas")
+
+
+@each_command
+@pytest.mark.parametrize(
+    ("section", "change"),
+    [
+        ("status", {"phase": "Failed"}),
+        ("status", {"phase": "Succeeded"}),
+        ("metadata", {"deletionTimestamp": "2026-01-01T00:00:00Z"}),
+        ("metadata", {"namespace": "other"}),
+        ("metadata", running("ReplicaSet", "serve-def", labels={"pod-template-hash": "def"})["metadata"]),
+    ],
+    ids=["failed", "succeeded", "terminating", "another namespace", "a rollout"],
+)
+def test_a_workload_with_one_replica_doesnt_need_to_say_so(run, command, section, change):
+    second = running("Deployment", on="gpu-2")
+    second[section] |= change
+    assert run(command, [running("Deployment"), second], without_replicas("Deployment"))["certain"]
+
+
+def rule(labels, **fields):
+    term = {"labelSelector": {"matchLabels": labels}, "topologyKey": "kubernetes.io/hostname", **fields}
+    return {"requiredDuringSchedulingIgnoredDuringExecution": [term]}
+
+
+def job_with_affinity(pods=1, **affinity):
+    """Return a Job whose pods each need a whole node's GPUs."""
+    train = job(pods=pods, affinity=affinity)
+    train["spec"]["template"]["metadata"] = {"labels": {"app": "train"}}
+    return train
+
+
+ON_BOTH_NODES = [running("Deployment"), running("Deployment", on="gpu-2")]
+CACHE = {"app": "cache"}
+CACHE_ELSEWHERE = pod("cache") | {"metadata": {"name": "cache", "namespace": "team", "labels": CACHE}}
+TEAM = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "team", "labels": CACHE}}
+
+
+@each_command
+@pytest.mark.parametrize(
+    ("partners", "near"),
+    [
+        ([pod("cache")], rule(CACHE)),
+        ([pod("cache", "gpu-1")], rule(CACHE)),
+        ([TEAM, CACHE_ELSEWHERE], rule(CACHE, namespaceSelector={"matchLabels": CACHE})),
+        ([named("db", workload("StatefulSet", gpus=0))], rule({"apps.kubernetes.io/pod-index": "1"})),
+        ([], rule({"app": "serve"})),
+    ],
+    ids=["a pod", "a pod that sets nodeName", "another namespace", "one replica", "the updated workload"],
+)
+def test_a_pod_that_needs_another_new_pod_gets_the_doubt(run, command, partners, near):
+    """The update frees all GPUs, so the Job can run next to its partner."""
+    manifests = [workload("Deployment", 1, gpus=0), *partners, job_with_affinity(podAffinity=near)]
+    assert mentions(run(command, ON_BOTH_NODES, *manifests)["uncertain"], "default/serve")
+
+
+NO_NODE = {"nodeSelectorTerms": [{"matchExpressions": [{"key": "typo", "operator": "Exists"}]}]}
+
+
+@each_command
+@pytest.mark.parametrize(
+    "affinity",
+    [
+        {"podAffinity": rule({"app": "typo"})},
+        {"podAffinity": rule(CACHE, namespaces=["team"])},
+        {"podAffinity": rule({"app": "train"})},
+        {"podAffinity": rule(CACHE), "podAntiAffinity": rule({"app": "web"})},
+        {
+            "podAffinity": rule(CACHE),
+            "nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": NO_NODE},
+        },
+    ],
+    ids=["no partner", "wrong namespace", "its own pods", "anti-affinity", "node affinity"],
+)
+def test_an_affinity_that_no_new_pod_can_satisfy_stays_certain(run, command, affinity):
+    """The update only frees all the GPUs of gpu-2."""
+    existing = [*ON_BOTH_NODES, running("Job", "earlier", labels={"app": "train"}), pod("web", "gpu-2")]
+    manifests = [workload("Deployment", 1, gpus=0), pod("cache"), job_with_affinity(2, **affinity)]
+    assert run(command, existing, *manifests)["certain"]
+
+
 @each_command
 def test_a_workloads_own_pods_get_only_one_warning(run, command):
     existing = [running("Deployment"), running("Deployment", on="gpu-2")]
