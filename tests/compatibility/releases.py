@@ -16,6 +16,7 @@ COMMITS = (
     "81f26cae",  # 0.5.1
     "a3e425c7",  # 0.5.2
     "15565211",  # 0.5.14
+    "88b4ecfa",  # 0.5.15
 )
 """The releases that are recorded in full, oldest first. `freeze` prints the line for a new one.
 
