@@ -90,9 +90,8 @@ def test_a_released_lesson_keeps_its_parts_answers_and_solutions(copies, tmp_pat
 def test_a_released_playground_responds_and_charts_the_same_results(notebook, tmp_path):
     result = run_in(tmp_path, notebook)
     assert not result["errors"], "\n".join(result["errors"])
-    for (
-        commit
-    ) in COMMITS:  # Later releases with the same code share this copy, but each recorded its own chart.
+    # Later releases with the same code share this copy, but each recorded its own chart.
+    for commit in COMMITS:
         if stored(copy := RELEASED / commit / "labs" / notebook.name) == notebook:
             assert result["chart"] == recorded_for(copy)["chart"], commit
 
