@@ -25,7 +25,7 @@ from kubedev.api.types.admission_policies import AdmissionPolicy
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.versions import DRA_ADMIN_ACCESS, NEWEST_VERSION
 from kubedev.tools.dump import documents
-from kubedev.tools.dump._shared_uids import separate_dumped_pods
+from kubedev.tools.dump._shared_uids import UIDSeparator
 from kubedev.tools.dump.documents import Entry, parse_entries
 from kubedev.tools.dump.negative_amounts import checked_node, checked_pod
 from kubedev.tools.dump.node_files import NodeFile, read_node_file
@@ -168,6 +168,10 @@ class Dump:
         """The PriorityClasses, RuntimeClasses, and LimitRanges, which the API server applies to new pods."""
         return [one for kind in ("PriorityClass", "RuntimeClass", "LimitRange") for one in self.of(kind)]
 
+    @property
+    def _uids(self) -> UIDSeparator:
+        return UIDSeparator(self.objects, self._shared_uids)
+
 
 def _identify(obj: Object) -> tuple[str, str]:
     """Return an object's kind and its `namespace/name`."""
@@ -194,7 +198,7 @@ def read_dump(names: Iterable[str | Source], progress: Progress | None = None) -
                     what = f"{entry.kind} {entry.namespace}/{entry.name}".replace(" /", " ")
                     raise DumpError(f"{name}: {what}: {error}") from None
     builder.finish()
-    separate_dumped_pods(dump)
+    dump._uids.separate_dumped_pods()
     if not (dump.objects or dump.node_files or dump.scheduler or dump.kubelet):
         given = (one.name if isinstance(one, Source) else one for one in inputs)
         listed = ", ".join("standard input" if name == STANDARD_INPUT else name for name in given)

@@ -15,7 +15,6 @@ from kubedev.api.versions import find_version
 from kubedev.console import escape_control_chars
 from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.cycle import Decision
-from kubedev.tools.dump._shared_uids import with_separate_uid
 from kubedev.tools.dump.detect_version import choose_rules
 from kubedev.tools.dump.dump import Dump, read_dump
 from kubedev.tools.dump.scheduler_view import LoadedCluster, SchedulerView
@@ -81,7 +80,7 @@ class DumpedCluster:
 
     def decide(self, pod: Pod | str) -> Decision:
         """Return the scheduler's decision for a pod. Pass the name of a pod in the dump, or any `Pod`."""
-        found = self.pod(pod) if isinstance(pod, str) else with_separate_uid(self._dump, pod.namespace, pod)
+        found = self.pod(pod) if isinstance(pod, str) else self._dump._uids.separate(pod, pod.namespace)
         return self.world([found]).decide(found)
 
     def why(self, pod: str = "") -> Explanation:
@@ -115,7 +114,7 @@ class DumpedCluster:
                     setattr(dump, field.name, value.copy())
             dump.objects = {kind: dict(objects) for kind, objects in dump.objects.items()}
             pods = pods_in_manifests(dump, [os.fspath(pods)])
-        new_pods = [with_separate_uid(dump, pod.namespace, pod) for pod in pods]
+        new_pods = [dump._uids.separate(pod, pod.namespace) for pod in pods]
         view = LoadedCluster(dump, self._loaded.rules).scheduler_view(new_pods)
         return PlacementReport(**vars(place_with_caveats(dump, view, new_pods)))
 
