@@ -113,8 +113,9 @@ class DumpedCluster:
                 if isinstance(value := getattr(dump, field.name), dict | list | set):
                     setattr(dump, field.name, value.copy())
             dump.objects = {kind: dict(objects) for kind, objects in dump.objects.items()}
-            pods = pods_in_manifests(dump, [os.fspath(pods)])
-        new_pods = [dump._uids.separate(pod, pod.namespace) for pod in pods]
+            new_pods = pods_in_manifests(dump, [os.fspath(pods)])
+        else:
+            new_pods = [dump._uids.separate(pod, pod.namespace) for pod in pods]
         view = LoadedCluster(dump, self._loaded.rules).scheduler_view(new_pods)
         return PlacementReport(**vars(place_with_caveats(dump, view, new_pods)))
 
