@@ -16,7 +16,7 @@ Named = TypeVar("Named", Pod, ResourceClaim, OwnerReference, ConsumerReference)
 
 
 class UIDSeparator:
-    """Updates a dump's `objects` in place, and adds the UIDs that several pods had to `shared`."""
+    """Gives each pod its own UID. It changes a dump's `objects` in place, and records the old UIDs in `shared`."""
 
     def __init__(self, objects: dict[str, dict[str, Any]], shared: set[str]) -> None:
         self._pods = objects.get("Pod", {})
@@ -35,7 +35,7 @@ class UIDSeparator:
         self._update_claims()
 
     def separate_new_pods(self, pods: Sequence[Pod]) -> list[Pod]:
-        """Return the pods from `-f`, with another UID if they share theirs with a different pod, new or in the dump."""
+        """Return the pods from `-f`. A pod gets a new UID if another pod in `-f` or in the dump has the same one."""
         identities = {(pod.uid, pod.namespace, pod.name) for pod in (*self._pods.values(), *pods)}
         self._shared |= _repeated(uid for uid, _, _ in identities)
         if self._shared:
@@ -43,7 +43,10 @@ class UIDSeparator:
         return [self._separate_new_pod(pod) if pod.uid in self._shared else pod for pod in pods]
 
     def separate(self, obj: Named, namespace: str) -> Named:
-        """Change a UID that several pods share, unless the dump's pod of this name has kept it."""
+        """Return a pod, a claim or a reference to a pod, with a new UID if its UID is shared.
+
+        If a pod in the dump only shares its UID with copies in `-f`, it keeps that UID, and so do references to it.
+        """
         key = f"{namespace}/{obj.name}"
         if obj.uid not in self._shared or (key in self._pods and self._pods[key].uid == obj.uid):
             return obj
@@ -67,7 +70,7 @@ class UIDSeparator:
                 claims[key] = replace(claim, owner_references=owners)
         for key, claim in self._resource_claims.items():
             users = tuple(self.separate(one, claim.namespace) for one in claim.reserved_for)
-            # A redacted claim has the pods' UID too, and the scheduler would mix up two such claims of one pod.
+            # Change the claim's own UID too. If a pod's claims shared one, they would all get the same device.
             self._resource_claims[key] = replace(self.separate(claim, claim.namespace), reserved_for=users)
 
 

@@ -77,7 +77,7 @@ def warn_about_missing_replicas(dump: Dump) -> Iterator[str]:
 
 
 def _without_affinity_for(partners: Mapping[object, Pod], pod: Pod, view: SchedulerView) -> Pod:
-    """Remove a pod's pod affinity if it matches one of the `partners`, because the trials leave those pods out."""
+    """Drop the pod affinity if it matches one of the `partners`, because the pod is tried without them."""
     if not pod.affinity or not pod.affinity.pod_affinity:
         return pod
     terms = parse_affinity_terms(pod).with_namespaces(view.snapshot.context.namespace_labels)
