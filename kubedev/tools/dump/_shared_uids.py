@@ -54,6 +54,8 @@ class UIDSeparator:
 
     def _separate_new_pod(self, pod: Pod) -> Pod:
         pod = self.separate(pod, pod.namespace)
+        if f"{pod.namespace}/{pod.name}" not in self._pods:
+            pod = replace(pod, nominated_node_name="")  # That node was nominated for the original.
         # A copy's status still names the original's ResourceClaims. Drop those, so that the copy gets its own.
         statuses = {}
         for entry, name in pod.resource_claim_statuses.items():
