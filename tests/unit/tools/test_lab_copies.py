@@ -469,6 +469,15 @@ def test_a_student_copy_has_the_installed_version_of_outdated_files(outdated, ca
     assert contents(outdated) == before
 
 
+def test_a_handout_keeps_the_metadata_of_a_lab_that_is_up_to_date(packaged, capsys):
+    path = prepare_work_folder() / FIRST
+    notebook = read_notebook(path)
+    notebook.cells[0].metadata["editable"] = False
+    nbformat.write(notebook, path)
+    copy_only(capsys, "--mine")
+    assert read_notebook(Path("class", FIRST)).cells[0].metadata == {"editable": False}
+
+
 def test_a_handout_keeps_an_edited_page_and_a_file_that_the_new_release_lacks(packaged, outdated, capsys):
     (outdated / "docs/page.md").write_text("mine", "utf-8")
     (packaged / SECOND).unlink()

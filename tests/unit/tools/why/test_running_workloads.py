@@ -170,6 +170,19 @@ def test_a_workload_with_one_replica_doesnt_need_to_say_so(run, command, section
     assert run(command, [running("Deployment"), second], without_replicas("Deployment"))["certain"]
 
 
+@pytest.mark.parametrize("manifest", [workload("Job", 2), without_replicas("DaemonSet")])
+def test_a_kind_that_has_no_replicas_field_stays_certain(run, manifest):
+    existing = [running(manifest["kind"], on=on) for on in ("gpu-1", "gpu-2")]
+    assert run("place", existing, manifest)["certain"]
+
+
+def test_pods_that_a_workload_doesnt_control_arent_its_replicas(run):
+    existing = [running("StatefulSet", on=on) for on in ("gpu-1", "gpu-2")]
+    for one in existing:
+        one["metadata"]["ownerReferences"].append({"kind": "Deployment", "name": "api", "uid": "api"})
+    assert run("place", existing, named("api", without_replicas("Deployment")))["certain"]
+
+
 def rule(labels, **fields):
     term = {"labelSelector": {"matchLabels": labels}, "topologyKey": "kubernetes.io/hostname", **fields}
     return {"requiredDuringSchedulingIgnoredDuringExecution": [term]}

@@ -8,6 +8,7 @@ import pytest
 from kubedev import cluster_from
 from kubedev.__main__ import main
 from kubedev.api.objects import Pod
+from kubedev.scheduler.dra.tracker import is_reserved_for
 from kubedev.tools.why._replicas import Ranking
 from tests.support import dra_objects as dra
 from tests.support.replicas import workload
@@ -134,6 +135,29 @@ def test_a_copy_doesnt_share_the_originals_device(run, prepare):
     existing = prepare([*with_device("trainer"), gpu_pod("busy", "gpu-2")])
     copies = [changed(existing[0], name=name) for name in ("first", "second", "trainer")]
     assert list(run("place", existing, *copies)["left"]) == ["default/second"]
+
+
+def test_a_redacted_claim_is_only_reserved_for_its_own_pod(tmp_path):
+    cluster = cluster_from(dump(tmp_path, *NODES, *redacted([*with_device("trainer"), gpu_pod("other")])))
+    claim = cluster.world().state.listers.claims.claims["default/own"]
+    assert [name for name in cluster.pods if is_reserved_for(cluster.pod(name), claim)] == ["default/trainer"]
+
+
+def test_a_pod_keeps_its_volume_if_only_the_manifests_share_a_uid(run):
+    trainer, *storage = with_volume("trainer")
+    assert run("place", storage, trainer, changed(pod("web"), uid="uid-trainer"))["left"] == {}
+
+
+def test_redacting_doesnt_hide_a_missing_claim(run):
+    trainer, _, *devices = redacted(with_device("trainer"))
+    existing = [trainer, *devices, *redacted([gpu_pod("busy", "gpu-2")])]
+    assert list(run("place", existing, trainer)["left"]) == ["default/trainer"]
+
+
+def test_the_original_keeps_its_nominated_node_next_to_a_copy(run):
+    original = gpu_pod("next", status={"nominatedNodeName": "gpu-2"})
+    report = run("place", [gpu_pod("busy", "gpu-1"), original], changed(original, name="copy"), original)
+    assert report["placed"] == {"default/next": "gpu-2"}
 
 
 def test_two_redacted_claims_of_one_pod_take_two_devices(run):
