@@ -27,6 +27,26 @@ _ABOUT_THE_NOTEBOOK = re.compile(
 )
 _CELL_AS_SUBJECT = re.compile(r"\b([Tt])h(?:is|e|e next) cell\b(?= \w+s\b)")
 _STEP = re.compile(r"\bsteps? (\d+)", re.I)
+_MARKUP = re.compile(
+    r"""
+    (?P<verbatim> ```\w*\n.*?``` | `[^`]+` | https?://[^\s<*`]+ )
+    | \*\* (?P<bold> [^*]+ ) \*\*
+    | [\\`*_<>&\[$\#|~]
+    | ^\ (?=\ *\S) | ^[-+=] | ^\d(?=\d*[.)]\s)  # These start an indented block, a list or an underline.
+    """,
+    re.S | re.M | re.X,
+)
+
+
+def as_markdown(text: str) -> str:
+    """Convert a caption or feedback, whose only markup is code and bold, to Markdown by escaping all other syntax."""
+
+    def convert(match: re.Match[str]) -> str:
+        if match["bold"]:
+            return f"**{as_markdown(match['bold'])}**"
+        return match["verbatim"] or f"&#{ord(match[0])};"
+
+    return _MARKUP.sub(convert, text)
 
 
 def add_notes(
@@ -123,9 +143,9 @@ def vote_notes(question: Mapping[str, Any]) -> list[str]:
     correct = question["correct"]
     return [
         f"Let the room think, and then ask for a show of hands for {join_words(letters)}.",
-        f"The answer is **{letters[correct]}**: {question['choices'][correct]['label']}",
+        f"The answer is **{letters[correct]}**: {as_markdown(question['choices'][correct]['label'])}",
         *(
-            f"To those who vote for **{letter}**: {choice['feedback']}"
+            f"To those who vote for **{letter}**: {as_markdown(choice['feedback'])}"
             for letter, choice in zip(letters, question["choices"], strict=True)
             if letter != letters[correct]
         ),
