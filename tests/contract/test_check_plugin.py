@@ -346,6 +346,15 @@ def test_bad_arguments_exit_with_status_2(scratch: Path, arguments: list[str], m
     assert "Traceback" not in ran.stderr
 
 
+@pytest.mark.parametrize("name", ["100%", "a%20b", "a#b", "a?b"])
+def test_a_folder_that_a_kubelet_would_misread_is_named_as_the_cause(scratch: Path, name: str) -> None:
+    (folder := scratch / name).mkdir()
+    ran = check(scratch, "--running", str(folder), "--timeout", "1")
+    folder.rmdir()
+    assert ran.returncode == 2
+    assert f"{folder}: " in ran.stderr
+
+
 @pytest.mark.parametrize(("command", "message"), [("exit 3", "exit status 3"), ("kill -9 $$", "signal 9")])
 def test_a_plugin_that_exits_before_it_registers_fails(scratch: Path, command: str, message: str) -> None:
     ran = check(scratch, "--", "sh", "-c", f"echo no device >&2; {command}", "{dir}")
