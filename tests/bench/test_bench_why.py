@@ -54,18 +54,29 @@ def test_explaining_a_large_dump(benchmark, measure, tmp_path):
 
 
 @pytest.mark.benchmark(group="why")
-def test_rejecting_a_yaml_dump_that_is_too_large(benchmark, measure, tmp_path):
+@pytest.mark.parametrize(
+    ("variant", "before", "newline"),
+    [
+        ("", "", "\n"),
+        (", with Windows line endings", "", "\r\n"),
+        (", after a prompt", "$ kubectl get nodes -o yaml\n", "\n"),
+        (", after a comment and ---", "# The nodes\n---\n", "\n"),
+    ],
+    ids=["plain", "windows", "prompt", "comment"],
+)
+def test_rejecting_a_yaml_dump_that_is_too_large(benchmark, measure, tmp_path, variant, before, newline):
     if benchmark.disabled:
         pytest.skip("only runs with --benchmark-enable")
     item = yaml.safe_dump([dump.node(0)])
     small, large = tmp_path / "small.yaml", tmp_path / "large.yaml"
     for path, count in ((small, 1), (large, MAX_YAML_BYTES // len(item) + 1)):
-        path.write_text(f"apiVersion: v1\nitems:\n{item * count}kind: List\nmetadata: {{}}\n", "utf-8")
+        text = f"{before}apiVersion: v1\nitems:\n{item * count}kind: List\nmetadata: {{}}\n"
+        path.write_text(text, "utf-8", newline=newline)
     cost = benchmark.pedantic(run_python, args=("-m", "kubedev", "why", str(large)), rounds=1)
     reading = run_python("-m", "kubedev", "why", str(small))
     assert (cost.code, reading.code) == (2, 0)
     baseline = Baseline("a dump of one node", reading.seconds)
-    measure("why: reject a YAML dump that is over the limit", cost.seconds, baseline, at_most=4)
+    measure(f"why: reject a YAML dump that is over the limit{variant}", cost.seconds, baseline, at_most=4)
 
 
 def waiting_pod(number):

@@ -10,7 +10,7 @@ import yaml
 
 from kubedev.__main__ import main
 from kubedev.api.manifests import load
-from kubedev.api.parsing import encodings, limits
+from kubedev.api.parsing import encodings, limits, pasted_text
 from kubedev.tools.dump import documents
 from kubedev.tools.dump.dump import read_dump
 from kubedev.tools.dump.select_pods import pods_in_manifests
@@ -274,3 +274,20 @@ def test_a_message_between_the_items_of_a_yaml_list_is_still_noticed():
 def test_a_url_is_not_downloaded():
     with pytest.raises(DumpError, match="curl"):
         pods_in_manifests(read(as_json(NODES)), ["https://example.invalid/job.yaml"])
+
+
+@pytest.mark.parametrize("before", ["", "$ kubectl get nodes -o yaml\n", "# the nodes\n", "---\n"])
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+def test_a_yaml_list_over_the_limit_is_refused_before_the_text_is_split(monkeypatch, before, newline):
+    text = "apiVersion: v1\nitems:\n" + "- kind: Node\n" * 100 + "kind: List\n"
+    monkeypatch.setattr(pasted_text, "MAX_YAML_BYTES", len(text), raising=False)
+
+    def split(text):
+        return pasted_text.split_segments(
+            (before + text).replace("\n", newline), "dump", pasted_text.Remarks()
+        )
+
+    assert len(split(text + text)) == 2
+    assert len(split(json.dumps({"kind": "List", "items": [{"kind": "Node"}] * 500}, indent=4))) == 1
+    with pytest.raises(limits.InputError, match="-o json"):
+        split(text + text.replace("- kind: Node\n", "- kind: Node\n" * 2))
