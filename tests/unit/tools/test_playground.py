@@ -45,3 +45,26 @@ def test_what_interact_shows_becomes_the_cells_output(tmp_path):
     with new_kernel(nbformat.v4.new_notebook(cells=[cell]), tmp_path, 120) as client:
         client.execute_cell(cell, 0)
     assert "42" in [output.data["text/plain"] for output in cell.outputs]
+
+
+@pytest.mark.parametrize(
+    ("hardware", "slots", "most_cpus", "most_gpus"),
+    [
+        ("cpus=48, numa=2", [0, 0, 1, 1], 47, 4),
+        ("cpus=48, numa=2", 4, 47, 4),
+        ("cpus=64, numa=4", [1, 3], 32, 2),
+        ("cpus=64, numa=4", 2, 31, 2),
+        ("cpus=96, numa=4", [None, None], 95, 2),
+        ("cpus=32, numa=2", [1], 31, 1),
+    ],
+)
+def test_the_sliders_end_at_a_pod_that_fits_the_students_server(hardware, slots, most_cpus, most_gpus):
+    cells = {cell.id: cell.source for cell in nbformat.read(PLAYGROUND, 4).cells}
+    server = cells["server"].replace("nvidia.com", "amd.com").replace("cpus=256, sockets=2, numa=8", hardware)
+    server = server.replace("[3, 3, 1, 1, 7, 7, 5, 5]", str(slots))
+    lines = "\n".join([server, cells["run"], cells["explore"]]).splitlines()
+    names = {}
+    exec("\n".join(line for line in lines if not line.startswith(("%", "interact_in_a_row("))), names)
+    assert names["ranges"]() == {"cpus": (1, most_cpus, 1), "gpus": (1, most_gpus, 1)}
+    with names["run"]("none", most_cpus, most_gpus) as cluster:
+        assert cluster.pod("trainer").phase == "Running"
