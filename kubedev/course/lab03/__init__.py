@@ -9,7 +9,8 @@ from kubedev.course.lab03.exercise import handle_update_exercise
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Choice, Cluster, Lesson, Options, Question, Slider
 from kubedev.lab.run.manual_plugin import ManualPlugin
-from kubedev.views.drawing import Canvas, Diagram, spread
+from kubedev.views.drawing import Canvas, DeviceMark, Diagram, spread
+from kubedev.views.drawing._tooltips import health_tooltip
 
 __all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
@@ -99,7 +100,8 @@ def _draw_messages(messages: Mapping[str, Sequence[Device]]) -> Diagram:
         )
         canvas.text(238, y - 34, label, size=13, bold=True, anchor="middle")
         for device, x in zip(devices, spread(len(devices), box.x, box.right, 38), strict=True):
-            canvas.device(x, y, device.id, "free" if device.health == HEALTHY else "unhealthy")
+            mark: DeviceMark = "free" if device.health == HEALTHY else "unhealthy"
+            canvas.device(x, y, device.id, mark, tooltip=health_tooltip(device.id, mark))
     lists = (
         f"{label}: {', '.join(f'{d.id} {d.health}' for d in devices)}." for label, devices in messages.items()
     )

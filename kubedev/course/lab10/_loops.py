@@ -69,7 +69,9 @@ def _draw(stages: Sequence[str]) -> Canvas:
     canvas.text(cache.x + 14, 160, "gpu-node-1", size=13, color="muted")
     last: DeviceMark = "taken" if assumed else "free"
     for number, mark in enumerate((*_BUSY, last)):
-        canvas.device(400 + 32 * number, 160, mark=mark, size=26)
+        canvas.device(
+            400 + 32 * number, 160, mark=mark, size=26, tooltip="assumed" if mark == "taken" else ""
+        )
     canvas.panel(0, 240, _RIGHT, 92)
     canvas.badge(24, 310, 2, filled=bool(stages), color="accent" if stages else "muted")
     canvas.text(44, 310, "Scheduling loop", size=15, bold=True, color="ink" if stages else "muted")

@@ -23,7 +23,8 @@ from kubedev.cluster.state import KUBELET_SOCKET
 from kubedev.core.registration import DIAL_TIMEOUT
 from kubedev.views.diagrams.device_flow import are_replicas, number_devices
 from kubedev.views.diagrams.handshake import Handshake
-from kubedev.views.drawing import Canvas, Color, Diagram, Table, spread, text_width
+from kubedev.views.drawing import Canvas, Color, DeviceMark, Diagram, Table, spread, text_width
+from kubedev.views.drawing._tooltips import health_tooltip
 
 __all__ = ["draw_registration", "handshake_graph"]
 
@@ -65,10 +66,9 @@ def handshake_graph(handshake: Handshake) -> "nx.DiGraph[str]":
     nx.add_path(graph, steps)
     numbers = number_devices([device.id for device in handshake.devices or ()])
     for device in handshake.devices or ():
-        mark = "free" if device.health == HEALTHY else "unhealthy"
-        graph.add_node(
-            f"device {device.id}", layer=len(steps) + 1, label=numbers.get(device.id, device.id), mark=mark
-        )
+        mark, health = ("free", "healthy") if device.health == HEALTHY else ("unhealthy", "unhealthy")
+        label = numbers.get(device.id, device.id)
+        graph.add_node(f"device {device.id}", layer=len(steps) + 1, label=label, mark=mark, health=health)
         graph.add_edge("list", f"device {device.id}")
     return graph
 
@@ -280,13 +280,9 @@ def _draw_list(canvas: Canvas, y: float, devices: tuple[Device, ...]) -> None:
     _draw_arrow_with_gap(canvas, y, width, "accent")
     numbers = number_devices([device.id for device in devices])
     for device, x in zip(shown, spread(len(shown), left, left + squares_width), strict=True):
-        canvas.device(
-            x,
-            y,
-            numbers.get(device.id, device.id),
-            "free" if device.health == HEALTHY else "unhealthy",
-            size=29,
-        )
+        label = numbers.get(device.id, device.id)
+        mark: DeviceMark = "free" if device.health == HEALTHY else "unhealthy"
+        canvas.device(x, y, label, mark, size=29, tooltip=health_tooltip(label, mark))
     canvas.text(left + squares_width + 6, y, omitted_note, size=13, color="accent")
 
 

@@ -19,7 +19,8 @@ from kubedev.core.list_and_watch import with_plugin
 from kubedev.core.plugin import make_devices
 from kubedev.core.registration import DIAL_TIMEOUT, stream_ended
 from kubedev.kubelet.events import Answered, ListReceived
-from kubedev.views.drawing import Box, Canvas, Color, Diagram, Point, Table, spread
+from kubedev.views.drawing import Box, Canvas, Color, DeviceMark, Diagram, Point, Table, spread
+from kubedev.views.drawing._tooltips import health_tooltip
 from kubedev.views.drawing.surface import Anchor
 
 __all__ = ["Transition", "draw_registration_states", "life_cycle_graph", "trace_registration"]
@@ -285,10 +286,9 @@ def _draw_state(
     canvas.text(box.cx, box.y + 19, name, bold=True, anchor="middle")
     square_count = device_count if device_count <= 4 else 1
     left = box.x if device_count <= 4 else box.x - 44
+    mark: DeviceMark = "free" if allocatable else "unhealthy" if capacity else "unknown"
     for x in spread(square_count, left, box.right, 22):
-        canvas.device(
-            x, box.y + 45, mark="free" if allocatable else "unhealthy" if capacity else "unknown", size=17
-        )
+        canvas.device(x, box.y + 45, mark=mark, size=17, tooltip=health_tooltip("", mark))
     if device_count > 4:
         canvas.text(box.cx - 6, box.y + 45, f"× {device_count}", size=13, color="muted")
     for y, label, count in ((71, "capacity", capacity), (89, "allocatable", allocatable)):

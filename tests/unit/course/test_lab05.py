@@ -2,6 +2,7 @@
 
 import json
 import re
+from functools import partial
 
 import pytest
 
@@ -12,6 +13,8 @@ from kubedev.course.lab05.overview import overview_steps
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster
 from kubedev.views.diagrams.numa.machine import read_hardware
+from tests.conftest import ROOT
+from tests.notebooks.labs import read
 
 
 @pytest.mark.parametrize(("policy", "cpu_nodes"), [("none", [0, 0, 0]), ("best-effort", [0, 0, 1])])
@@ -84,3 +87,14 @@ def test_the_tours_callout_points_at_the_gpu_that_the_pod_got(step, gpu):
     pointers = re.findall(r'L([\d.]+) [\d.]+"[^>]*></path><rect[^>]*width="146"', diagram.svg())
     labels = {text: box.cx for text, box in diagram.canvas.texts if re.fullmatch(r"d\d", text)}
     assert min(labels, key=lambda name: abs(labels[name] - float(pointers[-1]))) == gpu
+
+
+def test_the_statefulset_waits_for_a_pending_pod():
+    """The node has 15 CPUs for pods, so the second pod with 8 doesn't fit, and the third is never created."""
+    cells = {cell.id: cell.source for cell in read(ROOT / "labs/05-numa-hints.ipynb").cells}
+    names = {"Cluster": partial(Cluster, transport="memory")}
+    exec(cells["start-cluster"], names)
+    with names["cluster"] as cluster:
+        cluster.apply(cells["create-replicas"].partition("\n")[2].replace("cpu: 2", "cpu: 8"))
+        phases = {pod.name: pod.phase for pod in cluster.state.store.pods.values()}
+    assert phases == {"trainer-0": "Running", "trainer-1": "Pending"}

@@ -1,5 +1,7 @@
 """The facts that lab 06 states."""
 
+import json
+
 import pytest
 
 from kubedev.cluster.machine import POLICIES
@@ -83,3 +85,35 @@ def test_a_device_on_two_nodes_is_aligned_with_either():
     for mask, aligned in ((0b01, {"d0", "d1", "d3"}), (0b10, {"d2", "d3"}), (None, set())):
         (table,) = lab.explore("device-groups", mask=mask).diagram.tables
         assert {row[0] for row in table.rows if row[2] == "Aligned"} == aligned
+
+
+def verdict_with_helper(main, helper, *, as_sidecar):
+    """Return the goals that a `trainer` with two containers meets, and the explanation if it meets them all."""
+    main, helper = (
+        {"name": name, "image": "example.com/app:1", "resources": {"limits": {"memory": "1Gi", **limits}}}
+        for name, limits in (("main", main), ("helper", helper))
+    )
+    spec = {"containers": [helper, main]}
+    if as_sidecar:
+        spec = {"initContainers": [helper | {"restartPolicy": "Always"}], "containers": [main]}
+    manifest = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "trainer"}, "spec": spec}
+    scenario = lab.lesson.scenarios["idle-node"]()
+    with scenario.start() as broken:
+        broken.kubectl("apply --force -f -", stdin=json.dumps(manifest))
+        goals = list(scenario.progress(broken))
+        return goals, scenario.after_pass(broken) if all(goals) else None
+
+
+@pytest.mark.parametrize(
+    ("main", "helper", "solved"),
+    [
+        ({"cpu": 2, GPU: 2}, {"cpu": 2, GPU: 1}, True),
+        ({"cpu": 4, GPU: 2}, {"cpu": "100m", GPU: 1}, True),
+        ({"cpu": "500m", GPU: 3}, {"cpu": 4}, True),
+        ({"cpu": 2, GPU: 2}, {"cpu": 1, GPU: 1}, False),
+    ],
+)
+def test_the_repair_counts_a_sidecar_like_an_app_container(main, helper, solved):
+    goals, explanation = verdict_with_helper(main, helper, as_sidecar=True)
+    assert all(goals) is solved
+    assert (goals, explanation) == verdict_with_helper(main, helper, as_sidecar=False)

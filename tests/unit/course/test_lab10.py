@@ -197,3 +197,12 @@ def test_the_two_loops_leave_assuming_to_the_question_that_follows():
     lesson = load_lesson("10")
     assert "assum" not in lesson.tour("loops")._repr_html_().lower()
     assert "Assume" in lesson.questions["last-gpu"]().after.svg()
+
+
+@pytest.mark.slow
+def test_the_section_on_weights_runs_when_the_scheduler_only_scores_a_sample(capsys):
+    cell = lab_cells()["spreading"].replace("percentageOfNodesToScore: 100", "percentageOfNodesToScore: 0")
+    names = {"Cluster": Cluster}
+    exec(cell.replace("nodes = 32", "nodes = 250"), names)
+    assert names["first"] not in names["totals"]
+    assert "120" in capsys.readouterr().out, "the default sample is 50% - 250 / 125 = 48% of the nodes"

@@ -7,6 +7,7 @@ import pytest
 from kubedev.course import lab11 as lab
 from kubedev.course.gpu_jobs import PodSketch, make_node, make_nodes
 from kubedev.course.lab11.exercises import choose_victims, preempt
+from kubedev.course.lab12.night import priority_class_manifest
 from kubedev.course.pod_manifest import GPU
 from kubedev.views.diagrams.scheduling.preemption import draw_node_choice, draw_victim_search, search_steps
 from kubedev.views.diagrams.scheduling.retries import read_retries
@@ -166,3 +167,14 @@ def test_the_comparison_shows_the_count_and_the_sum_of_the_victims():
 def test_a_count_and_a_sum_do_not_read_as_one_number(gpus, priority):
     texts = [text for text, _ in lab.which_node_explorer(gpus, priority).canvas.texts]
     assert not [text for text in texts if re.fullmatch(r"\d+, ?\d+|\d.*…", text)]
+
+
+@pytest.mark.parametrize("priority", [100, 300, 800, 2000])
+def test_the_explorer_picks_the_node_that_the_labs_cluster_picks(priority):
+    for gpus in range(1, 9):
+        with lab.explore("cluster-with-a-sweep") as cluster:
+            cluster.apply(priority_class_manifest("urgent", priority))
+            cluster.apply(PodSketch("hotfix", gpus, priority=priority).manifest(priority_class="urgent"))
+            chosen = re.findall(r"gpu-node-\d", cluster.pod("hotfix").node_name)
+        title = lab.explore("which-node", gpus=gpus, priority=priority).diagram.title
+        assert re.findall(r"gpu-node-\d", title) == chosen, f"{gpus} GPUs"
