@@ -17,6 +17,7 @@ COMMITS = (
     "a3e425c7",  # 0.5.2
     "15565211",  # 0.5.14
     "88b4ecfa",  # 0.5.15
+    "b774c956",  # 0.5.16
 )
 """The releases that are recorded in full, oldest first. `freeze` prints the line for a new one.
 
