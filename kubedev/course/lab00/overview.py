@@ -11,7 +11,6 @@ from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Cluster, Step
 from kubedev.views.diagrams.node_devices import NodeDevices
 from kubedev.views.drawing import Box, Canvas, Color, Diagram, Table, spread
-from kubedev.views.drawing._tooltips import health_tooltip
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -196,7 +195,7 @@ def _draw_device_list(canvas: Canvas, run: RunValues, stage: Stage) -> None:
     list_box = Box.around(middle, y, 33 * len(devices) + 4, 30)
     canvas.rect(list_box.x, list_box.y, list_box.width, list_box.height, fill="panel")
     for device, x in zip(devices, spread(len(devices), list_box.x + 2, list_box.right - 2), strict=True):
-        canvas.device(x, y, device.id, device.mark, size=28, tooltip=health_tooltip(device.id, device.mark))
+        canvas.device(x, y, device.id, device.mark, size=28)
     canvas.text(middle, y + 30, "ListAndWatch", size=13, color="muted", mono=True, anchor="middle")
 
 

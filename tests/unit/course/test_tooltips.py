@@ -5,7 +5,7 @@ import re
 import pytest
 
 from kubedev import Cluster
-from kubedev.course import lab00, lab08, lab10, lab11, lab13, lab16
+from kubedev.course import lab08, lab10, lab11, lab13, lab16
 from kubedev.course.gpu_jobs import PodSketch, make_node, run_scheduling_cycle
 from kubedev.course.lab10._loops import draw_assumed
 from kubedev.course.pod_manifest import GPU, pod_manifest
@@ -34,7 +34,6 @@ def test_a_list_of_devices_doesnt_call_them_free_when_a_pod_holds_them_all(count
 @pytest.mark.parametrize(
     "draw",
     [
-        pytest.param(lambda: list(lab00.lesson.tours["main"]())[-1].diagram, id="lab00"),
         pytest.param(lambda: lab08.explore("restart").diagram, id="lab08"),
         pytest.param(lambda: lab16.explore("sharing").diagram, id="lab16-sharing"),
         pytest.param(lambda: lab16.lesson.questions["two-replicas"]().data, id="lab16-replicas"),
