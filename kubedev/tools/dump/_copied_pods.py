@@ -32,9 +32,8 @@ def _is_copy(pod: Pod, original: Pod | None) -> bool:
         return True
     # A pod that is deleted while it waits for a node fails without having run.
     has_run = pod.start_time is not None or (pod.phase not in ("", "Pending") and not pod.deletion_timestamp)
-    return (has_run and not pod.node_name) or (
-        "status" in pod.manifest and not is_from_api_server(pod.manifest)
-    )
+    lost_its_identity = "status" in pod.manifest and not is_from_api_server(pod.manifest)
+    return (has_run and not pod.node_name) or lost_its_identity
 
 
 def _as_created(pod: Pod) -> Pod:
