@@ -123,7 +123,7 @@ def check_alignment(case, cluster):
             assert cpus == {int(found[2])}
             assert devices == (cpus if found[1] else set())
             yield "CPUs"
-        assert bool(re.search("memory isn't aligned|`Static` memory policy", diagram.caption)) == (not memory)
+        assert bool(re.search("memory isn't aligned|Linux, not the kubelet", diagram.caption)) == (not memory)
         assert {
             node for node in range(case.server.numa) if diagram.graph.nodes[f"RAM {node}"]["color"]
         } == memory
