@@ -32,8 +32,8 @@ def _is_copy(pod: Pod, original: Pod | None) -> bool:
         return True
     # A pod that is deleted while it waits for a node fails without having run.
     has_run = pod.start_time is not None or (pod.phase not in ("", "Pending") and not pod.deletion_timestamp)
-    lost_its_identity = "status" in pod.manifest and not is_from_api_server(pod.manifest)
-    return (has_run and not pod.node_name) or lost_its_identity
+    has_status_without_uid = "status" in pod.manifest and not is_from_api_server(pod.manifest)
+    return (has_run and not pod.node_name) or has_status_without_uid
 
 
 def _as_created(pod: Pod) -> Pod:

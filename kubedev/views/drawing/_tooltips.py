@@ -1,4 +1,4 @@
-"""Tooltips for diagrams that give a device's mark another meaning than the usual one."""
+"""Tooltips for diagrams that use a device's mark to show only its health."""
 
 
 def health_tooltip(label: str, mark: str) -> str:
