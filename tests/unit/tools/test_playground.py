@@ -1,6 +1,7 @@
 """The playground has no number, but the commands treat it like a lab."""
 
 import shutil
+from dataclasses import replace
 
 import nbformat
 import pytest
@@ -12,6 +13,7 @@ from kubedev.tools.run import new_kernel
 from tests.conftest import ROOT
 
 PLAYGROUND = ROOT / "labs/playground.ipynb"
+NIC = "example.com/nic"
 
 
 def test_it_is_found_by_name_and_comes_after_the_labs():
@@ -68,3 +70,45 @@ def test_the_sliders_end_at_a_pod_that_fits_the_students_server(hardware, slots,
     assert names["ranges"]() == {"cpus": (1, most_cpus, 1), "gpus": (1, most_gpus, 1)}
     with names["run"]("none", most_cpus, most_gpus) as cluster:
         assert cluster.pod("trainer").phase == "Running"
+
+
+def playground_with(nics):
+    """Return the playground's `run` function for its DGX A100, with other NICs or with no such resource."""
+    cells = {cell.id: cell.source for cell in nbformat.read(PLAYGROUND, 4).cells}
+    names = {}
+    exec("\n".join(line for line in cells["server"].splitlines() if not line.startswith("%")), names)
+    devices = {"nvidia.com/gpu": names["slots"]}
+    if nics is not None:
+        devices[NIC] = nics
+    names["server"] = replace(names["server"], devices=devices)
+    exec(cells["run"], names)
+    return names["run"]
+
+
+@pytest.mark.parametrize(
+    ("nics", "gpus", "requested"),
+    [
+        (None, 8, None),
+        (0, 1, None),
+        ([], 1, None),
+        ([None], 8, 1),
+        (2, 4, 1),
+        (2, 5, 2),
+        (8, 3, 3),
+        (16, 3, 3),
+    ],
+)
+def test_the_pod_asks_for_its_share_of_the_nics(nics, gpus, requested):
+    with playground_with(nics)("none", 8, gpus) as cluster:
+        pod = cluster.pod("trainer")
+    limits = {name: amount.value() for name, amount in pod.containers[0].limits.items()}
+    assert (pod.phase, limits.get(NIC)) == ("Running", requested)
+
+
+@pytest.mark.parametrize(
+    ("cpus", "gpus", "phase"),
+    [(24, 2, "Running"), (24, 4, "Failed"), (48, 4, "Running"), (96, 8, "Failed"), (97, 8, "Running")],
+)
+def test_the_text_also_holds_for_the_manuals_dgx_with_four_nics(cpus, gpus, phase):
+    with playground_with([3, 1, 7, 5])("restricted", cpus, gpus) as cluster:
+        assert cluster.pod("trainer").phase == phase
