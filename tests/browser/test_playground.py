@@ -130,3 +130,22 @@ def test_the_download_button_is_in_view_after_a_labs_last_cell(open_lab):
     cells.run(first)
     shift_enter(lab, last)
     expect_in_view(lab, lab.page.get_by_role("button", name="Download my results"))
+
+
+@pytest.mark.timeout(900)
+def test_the_top_of_a_chart_is_in_view_if_its_cell_was_at_the_bottom(open_lab):
+    lab = open_lab("playground.ipynb", width=1366, height=768)
+    cells = CellPage(lab.page, ROOT / "labs/playground.ipynb")
+    for cell in ("server", "run", "explore"):
+        cells.run(cell)
+    cells.output("explore").locator(".kdl-title").wait_for()
+    lab.page.evaluate(SELECT, "chart")
+    lab.page.locator(f"{SHOWN} .jp-Cell.jp-mod-active .jp-InputArea").evaluate(
+        "(input) => input.scrollIntoView({block: 'end'})"
+    )
+    lab.settle()
+    lab.page.keyboard.press("Shift+Enter")
+    policy = cells.output("chart").locator(".annotation-text", has_text="restricted")
+    policy.wait_for(timeout=600_000)
+    lab.settle()
+    expect(policy).to_be_in_viewport(ratio=0.9, timeout=30_000)
