@@ -1,6 +1,7 @@
 """The facts that lab 06 states."""
 
 import json
+import re
 
 import pytest
 
@@ -87,7 +88,7 @@ def test_a_device_on_two_nodes_is_aligned_with_either():
         assert {row[0] for row in table.rows if row[2] == "Aligned"} == aligned
 
 
-def verdict_with_helper(main, helper, *, as_sidecar):
+def verdict_with_helper(main, helper, *, as_sidecar, scope=None):
     """Return the goals that a `trainer` with two containers meets, and the explanation if it meets them all."""
     main, helper = (
         {"name": name, "image": "example.com/app:1", "resources": {"limits": {"memory": "1Gi", **limits}}}
@@ -99,6 +100,8 @@ def verdict_with_helper(main, helper, *, as_sidecar):
     manifest = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "trainer"}, "spec": spec}
     scenario = lab.lesson.scenarios["idle-node"]()
     with scenario.start() as broken:
+        if scope:
+            broken.apply(f"{kubelet_yaml('restricted')}\ntopologyManagerScope: {scope}")
         broken.kubectl("apply --force -f -", stdin=json.dumps(manifest))
         goals = list(scenario.progress(broken))
         return goals, scenario.after_pass(broken) if all(goals) else None
@@ -117,3 +120,22 @@ def test_the_repair_counts_a_sidecar_like_an_app_container(main, helper, solved)
     goals, explanation = verdict_with_helper(main, helper, as_sidecar=True)
     assert all(goals) is solved
     assert (goals, explanation) == verdict_with_helper(main, helper, as_sidecar=False)
+
+
+@pytest.mark.parametrize("as_sidecar", [True, False])
+@pytest.mark.parametrize(
+    ("main", "helper", "scope", "aligned_and_extra_cpus"),
+    [
+        ({"cpu": 9, GPU: 3}, {"cpu": "100m"}, None, [9, 5]),
+        ({"cpu": "100m"}, {"cpu": 10, GPU: 3}, None, [10, 6]),
+        ({"cpu": 9, GPU: 3}, {"cpu": 2}, None, [9, 7]),
+        ({"cpu": 5, GPU: 3}, {"cpu": 4}, "pod", [9, 5]),
+        ({"cpu": "500m", GPU: 3}, {"cpu": 9}, None, []),
+        ({"cpu": 2, GPU: 2}, {"cpu": 2, GPU: 1}, None, []),
+    ],
+)
+def test_the_repair_credits_the_cpus_that_are_aligned_with_all_three_gpus(
+    main, helper, scope, aligned_and_extra_cpus, as_sidecar
+):
+    _, explanation = verdict_with_helper(main, helper, as_sidecar=as_sidecar, scope=scope)
+    assert [int(number) for number in re.findall(r"\d+", explanation)] == aligned_and_extra_cpus
