@@ -219,6 +219,10 @@ def test_an_unusual_but_valid_list_is_accepted(devices: tuple[Device, ...]) -> N
     assert problems(observed(lambda call: answer(Plugin(GPU, devices, BOTH), call.request), (devices,))) == {}
 
 
+def test_a_pass_admits_that_it_can_miss_a_list_on_a_timer() -> None:
+    assert "timer" in message_of(observed(), "list-on-change")
+
+
 def test_the_same_list_in_another_order_is_the_same_list() -> None:
     assert problems(observed(listed=(DEVICES, DEVICES[::-1]))) == {"list-on-change": "warning"}
 
@@ -344,6 +348,37 @@ def test_no_more_calls_are_made_after_a_timeout() -> None:
     assert problems(seen)["allocate-one"] == "broken"
     assert sum(call.request.container_requests == (("d0",),) for call in asked) == 1  # type: ignore[union-attr]
     assert len([each for each in seen.asked if each.why not in ("unknown", "empty")]) == 1
+
+
+@pytest.mark.parametrize(
+    ("forgets", "warns"),
+    [(lambda ids: "d2" in ids, True), (lambda ids: len(ids) == 3, True), (lambda ids: not ids, False)],
+    ids=["one-device", "all-devices", "invalid-request"],
+)
+def test_empty_permissions_are_a_warning_if_the_request_was_valid(forgets, warns) -> None:
+    def allocate(request):
+        response = answer(Plugin(GPU, DEVICES, BOTH), request)
+        if isinstance(response, RpcError):
+            return response
+        containers = []
+        for ids, container in zip(request.container_requests, response.container_responses, strict=True):
+            control = DeviceSpec("/dev/ctl", "/dev/ctl", "" if forgets(ids) else "rw")
+            containers.append(replace(container, devices=(*container.devices, control)))
+        return AllocateResponse(tuple(containers))
+
+    seen = observed(overriding(AllocateRequest, allocate))
+    assert any(not spec.permissions for _, response in seen.answers() for spec in response.devices)
+    assert problems(seen) == ({"allocate-one": "warning"} if warns else {})
+    assert ("/dev/ctl" in message_of(seen, "allocate-one")) is warns
+
+
+def test_empty_permissions_dont_hide_a_failed_call() -> None:
+    def allocate(request):
+        if request.container_requests != (("d0",),):
+            return RpcError("Internal", "no such device")
+        return AllocateResponse((ContainerAllocateResponse(devices=(DeviceSpec("/dev/a", "/dev/a"),)),))
+
+    assert problems(observed(overriding(AllocateRequest, allocate)))["allocate-one"] == "broken"
 
 
 # Optional calls
