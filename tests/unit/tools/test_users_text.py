@@ -9,6 +9,7 @@ from bs4 import BeautifulSoup
 from kubedev.__main__ import main
 from kubedev.lab.slide_capture import VISUAL_MIME
 from kubedev.tools.notebooks import UnknownLabError, section_cell
+from kubedev.tools.slides._notes import for_speaker
 from kubedev.tools.slides.command import record
 from kubedev.tools.slides.deck import CHART_MIME
 from kubedev.tools.slides.talk import plan_talk, split_chart_title
@@ -23,6 +24,7 @@ TEXTS = [
     "- 1 GPU",
     "1. GPU",
     "> 8 GPUs",
+    "The cell_size is 4. So is cell__x. Then _cell, cells_ and __button__ follow. It reads my_lab.yaml.",
     "<summary>One</summary> stray ` and https://example.com/a_b?c=1&d=2",
 ]
 
@@ -48,6 +50,18 @@ def test_speaker_notes_show_captions_and_feedback_as_typed(typed):
     assert sum(note.get_text().endswith(typed) for note in notes) == 4
 
 
+@pytest.mark.parametrize("url", ["https://example.com/a", "http://example.com/_a_/*?b=1&c=$2#d"])
+@pytest.mark.parametrize("sentence", ["See <{}>.", "<{}> has more.", "It has a page (<{}>), too."])
+def test_speaker_notes_keep_a_link_in_angle_brackets(sentence, url):
+    (note,) = notes_of(diagram(f"{sentence.format(url)} Click a GPU."))
+    assert note.get_text() == sentence.format(url)
+    assert [link["href"] for link in note.select("a")] == [url]
+
+
+def test_speaker_notes_keep_a_name_whose_underscore_the_instructor_escaped():
+    assert for_speaker("- The cell\\_size is 4.\n- Run the cell.") == "- The cell\\_size is 4."
+
+
 def test_code_and_bold_are_still_markup_in_speaker_notes():
     (note,) = notes_of(diagram("**It is <none> in `_a_<b>`** and `<x>`."))
     assert note.strong.get_text() == "It is <none> in _a_<b>"
@@ -60,6 +74,8 @@ def test_code_and_bold_are_still_markup_in_speaker_notes():
         ("Jobs with < 8 or > 16 GPUs", "Jobs with < 8 or > 16 GPUs"),
         ('<b>R&amp;D</b> has <span style="color:red"><none></span>', "R&D has <none>"),
         ("Wait&notify <bridge><BR />A subtitle", "Wait&notify <bridge>"),
+        ("GPUs in use</BR>by node", "GPUs in use"),
+        ("</br>GPUs in use</br>by node", "GPUs in use"),
     ],
 )
 def test_a_charts_headline_is_the_title_that_plotly_shows(title, headline):
