@@ -55,22 +55,23 @@ def test_explaining_a_large_dump(benchmark, measure, tmp_path):
 
 @pytest.mark.benchmark(group="why")
 @pytest.mark.parametrize(
-    ("variant", "before", "newline"),
+    ("variant", "layout", "newline"),
     [
-        ("", "", "\n"),
-        (", with Windows line endings", "", "\r\n"),
-        (", after a prompt", "$ kubectl get nodes -o yaml\n", "\n"),
-        (", after a comment and ---", "# The nodes\n---\n", "\n"),
+        ("", "apiVersion: v1\n{items}", "\n"),
+        (", with Windows line endings", "apiVersion: v1\n{items}", "\r\n"),
+        (", after a prompt", "$ kubectl get nodes -o yaml\napiVersion: v1\n{items}", "\n"),
+        (", after a comment and ---", "# The nodes\n---\napiVersion: v1\n{items}", "\n"),
+        (", with its items first", "{items}apiVersion: v1\n", "\n"),
     ],
-    ids=["plain", "windows", "prompt", "comment"],
+    ids=["plain", "windows", "prompt", "comment", "items-first"],
 )
-def test_rejecting_a_yaml_dump_that_is_too_large(benchmark, measure, tmp_path, variant, before, newline):
+def test_rejecting_a_yaml_dump_that_is_too_large(benchmark, measure, tmp_path, variant, layout, newline):
     if benchmark.disabled:
         pytest.skip("only runs with --benchmark-enable")
     item = yaml.safe_dump([dump.node(0)])
     small, large = tmp_path / "small.yaml", tmp_path / "large.yaml"
     for path, count in ((small, 1), (large, MAX_YAML_BYTES // len(item) + 1)):
-        text = f"{before}apiVersion: v1\nitems:\n{item * count}kind: List\nmetadata: {{}}\n"
+        text = layout.format(items=f"items:\n{item * count}") + "kind: List\nmetadata: {}\n"
         path.write_text(text, "utf-8", newline=newline)
     cost = benchmark.pedantic(run_python, args=("-m", "kubedev", "why", str(large)), rounds=1)
     reading = run_python("-m", "kubedev", "why", str(small))

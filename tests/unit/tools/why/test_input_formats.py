@@ -291,3 +291,21 @@ def test_a_yaml_list_over_the_limit_is_refused_before_the_text_is_split(monkeypa
     assert len(split(json.dumps({"kind": "List", "items": [{"kind": "Node"}] * 500}, indent=4))) == 1
     with pytest.raises(limits.InputError, match="-o json"):
         split(text + text.replace("- kind: Node\n", "- kind: Node\n" * 2))
+
+
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+def test_a_yaml_list_that_starts_with_its_items_is_refused_before_the_text_is_split(monkeypatch, newline):
+    text = ("items:\n" + "- kind: Node\n" * 100 + "apiVersion: v1\nkind: List\n").replace("\n", newline)
+    monkeypatch.setattr(pasted_text, "MAX_YAML_BYTES", len(text))
+    assert len(pasted_text.split_segments(text * 3, "dump", pasted_text.Remarks())) == 3
+    monkeypatch.setattr(pasted_text, "MAX_YAML_BYTES", len(text) // 2)
+    with pytest.raises(limits.InputError, match="-o json"):
+        pasted_text.split_segments(text, "dump", pasted_text.Remarks())
+
+
+@pytest.mark.parametrize(("limit", "would_help"), [(3 << 20, True), (1 << 20, False)])
+def test_the_advice_is_to_unpack_a_file_that_only_grows_too_much(monkeypatch, limit, would_help):
+    monkeypatch.setattr(encodings, "MAX_MANIFEST_BYTES", 1 << 20)
+    with pytest.raises(limits.InputError) as error:
+        encodings.to_utf8(gzip.compress(b" " * (3 << 20)), limit)
+    assert ("unpack" in str(error.value).lower()) is would_help
