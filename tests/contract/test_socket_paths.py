@@ -8,6 +8,7 @@ from tempfile import TemporaryDirectory
 import grpc
 import pytest
 
+from kubedev import Cluster
 from kubedev.__main__ import main
 from kubedev.wire._tiny_server import Plugin, serve
 from kubedev.wire.proto import podresources_v1_pb2 as pb
@@ -49,3 +50,13 @@ def test_lab_20s_server_and_client_use_the_folder_that_they_were_given(folder, p
         request = v1beta1_pb2.RegisterRequest(endpoint="missing.sock").SerializeToString()
         with pytest.raises(grpc.RpcError, match="the kubelet was reached"):
             channel.unary_unary("/v1beta1.Registration/Register")(request, timeout=60)
+
+
+@pytest.mark.parametrize("name", ["a%40b", "a#b", "a?b"])
+def test_a_clusters_socket_needs_no_quoting_as_labs_02_and_14_assume(folder, name, monkeypatch):
+    os.mkdir(tmpdir := f"{folder}/{name}")
+    monkeypatch.setattr("tempfile.tempdir", tmpdir)
+    with Cluster(nodes=1) as cluster:
+        address = f"unix:{cluster.directories['gpu-node-1']}/kubelet.sock"
+        with grpc.insecure_channel(address) as channel, pytest.raises(grpc.RpcError, match="not supported"):
+            channel.unary_unary("/v1beta1.Registration/Register")(b"", timeout=60)
