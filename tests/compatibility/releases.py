@@ -18,6 +18,7 @@ COMMITS = (
     "15565211",  # 0.5.14
     "88b4ecfa",  # 0.5.15
     "b774c956",  # 0.5.16
+    "dbeaa849",  # 0.5.17
 )
 """The releases that are recorded in full, oldest first. `freeze` prints the line for a new one.
 
