@@ -155,8 +155,10 @@ def save(main: Callable[..., Any], path: str | Path | None = None) -> Path:
     kubedev. Raises ValueError if the code can't run without the notebook, or if `path` is some other file.
     """
     # The browser-only version can't import these two, but the file still needs their import statements.
-    messages, namespace = ModuleType("pb"), main.__globals__
-    with patch.dict(namespace, grpc=ModuleType("grpc"), pb=messages, model_solution=_hidden):
+    # Elsewhere, keep the real modules, because a thread may still be reading a plugin's stream.
+    namespace = main.__globals__
+    grpc, messages = namespace.get("grpc", ModuleType("grpc")), namespace.get("pb", ModuleType("pb"))
+    with patch.dict(namespace, grpc=grpc, pb=messages, model_solution=_hidden):
         _fold_in_methods(namespace)
         code = program_source(main, {messages: _IMPORT_MESSAGES, _hidden: _hidden.IMPORT})
     for statement in (_IMPORT_MESSAGES, _hidden.IMPORT):

@@ -16,6 +16,7 @@ from kubedev.course import lab14, load_lesson
 from kubedev.course import lab20 as lab
 from kubedev.course.lab20 import _model
 from kubedev.course.lab20._tour import FUNCTIONS, WIRING
+from kubedev.deviceplugin.custom_plugin_source import program_source
 from kubedev.lab import progress_file
 from kubedev.lab.teaching._tasks import read_course
 from kubedev.lab.teaching.lesson import STUDENT_MARKER
@@ -299,6 +300,20 @@ def test_ctrl_c_stops_the_saved_program_quietly(socket_folder):
     assert b"Traceback" not in errors
     assert process.returncode == 0
     assert list(socket_folder.iterdir()) == []
+
+
+@needs_unix_sockets
+def test_saving_leaves_grpc_in_place_for_a_thread_that_still_reads_a_stream(monkeypatch, tmp_path):
+    program, seen = run_notebook(), []
+    modules = program["grpc"], program["pb"]
+
+    def watched(*arguments):
+        seen.append((program["grpc"], program["pb"]))
+        return program_source(*arguments)
+
+    monkeypatch.setattr("kubedev.course.lab20._program.program_source", watched)
+    lab.save(program["main"], tmp_path / "mine.py")
+    assert seen == [modules]
 
 
 def test_saving_never_overwrites_another_file(tmp_path):
