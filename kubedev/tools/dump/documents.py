@@ -79,15 +79,24 @@ def parse_entries(data: Any, source: str, remarks: Remarks | None = None) -> Ite
     """Yield the objects in one file's UTF-8 bytes, including the items of lists. Raises DumpError."""
     remarks = remarks or Remarks()
     with wrap_read_errors(source):
-        if json_documents := _json_documents(data):
-            yield from _fast_entries(json_documents, source, remarks)
-            return
-        for segment in split_segments(decode_text(bytes(data)), source, remarks):
-            if json_documents := _json_documents(segment.text.encode(errors="replace")):
-                yield from _fast_entries(json_documents, source, remarks)
-            else:
-                for document in _parse_segment(segment, source, remarks):
-                    yield from _plain_entries(document, source, remarks)
+        for _, entries in parse_documents(data, source, remarks):
+            yield from entries
+
+
+def parse_documents(data: Any, source: str, remarks: Remarks) -> Iterator[tuple[str, Iterator[Entry]]]:
+    """Yield each document's kind, such as `PodList`, and its objects. Use this inside `wrap_read_errors`."""
+    if json_documents := _json_documents(data):
+        for top_level, raw in json_documents:
+            yield top_level.kind, _fast_entries(top_level, raw, source, remarks)
+        return
+    for segment in split_segments(decode_text(bytes(data)), source, remarks):
+        if json_documents := _json_documents(segment.text.encode(errors="replace")):
+            for top_level, raw in json_documents:
+                yield top_level.kind, _fast_entries(top_level, raw, source, remarks)
+        else:
+            for document in _parse_segment(segment, source, remarks):
+                kind = document.get("kind", "") if isinstance(document, dict) else ""
+                yield kind, _plain_entries(document, source, remarks)
 
 
 # The fast path
@@ -123,15 +132,14 @@ def _json_documents(data: Any) -> list[tuple[Any, Any]]:
     return json_documents if all(top_level is not None for top_level, _ in json_documents) else []
 
 
-def _fast_entries(documents: Iterable[tuple[Any, Any]], source: str, remarks: Remarks) -> Iterator[Entry]:
+def _fast_entries(top_level: Any, raw: Any, source: str, remarks: Remarks) -> Iterator[Entry]:
     try:
-        for top_level, raw in documents:
-            if top_level.items is not None and is_list(top_level.kind, True):
-                yield from _list_entries(top_level, source, remarks)
-            elif top_level.kind and not top_level.kind.endswith("List"):
-                yield from _item_entries(raw, ("", ""), source, remarks)
-            else:
-                yield from _plain_entries(fast_json.decode_values(raw), source, remarks)
+        if top_level.items is not None and is_list(top_level.kind, True):
+            yield from _list_entries(top_level, source, remarks)
+        elif top_level.kind and not top_level.kind.endswith("List"):
+            yield from _item_entries(raw, ("", ""), source, remarks)
+        else:
+            yield from _plain_entries(fast_json.decode_values(raw), source, remarks)
     except (fast_json.DecodeError, UnicodeDecodeError) as error:
         raise InputError(f"this is not valid JSON in UTF-8: {error}") from None
 
