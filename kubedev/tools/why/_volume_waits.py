@@ -1,0 +1,31 @@
+"""Name the volumes that keep a pod Pending although it fits on a node."""
+
+import shlex
+from collections.abc import Iterable, Iterator
+
+from kubedev.api.objects import Pod
+from kubedev.scheduler.plugins.volumes.csi_translation import plugin_named
+from kubedev.scheduler.plugins.volumes.pod_claims import pod_claims
+from kubedev.scheduler.plugins.volumes.volume_binding import SELECTED_NODE
+from kubedev.tools.dump.dump import Dump
+from kubedev.tools.why.wording import abbreviate
+
+
+def describe_volume_waits(dump: Dump, pods: Iterable[Pod]) -> Iterator[str]:
+    """Yield a note for each provisioner of the pods' claims that have a node, but no volume yet."""
+    waiting: dict[str, list[str]] = {}
+    for key in dict.fromkeys(f"{pod.namespace}/{used.name}" for pod in pods for used in pod_claims(pod)):
+        claim = dump.objects.get("PersistentVolumeClaim", {}).get(key)
+        if claim is None or claim.volume_name or SELECTED_NODE not in claim.annotations:
+            continue
+        if storage_class := dump.objects.get("StorageClass", {}).get(f"/{claim.storage_class}"):
+            in_tree = plugin_named(storage_class.provisioner)  # A CSI driver does such a plugin's work.
+            waiting.setdefault(in_tree.driver if in_tree else storage_class.provisioner, []).append(key)
+    for provisioner, keys in waiting.items():
+        namespace, _, name = keys[0].partition("/")
+        command = shlex.join(["kubectl", "describe", "pvc", name, "-n", namespace])
+        yield (
+            "A pod stays Pending until each of its PersistentVolumeClaims has a volume. The provisioner "
+            f"{provisioner} has yet to provide one for {abbreviate(keys, 4)}. It may still be at work. "
+            f"If the wait goes on, check that the provisioner is running, and read a claim's events: {command}"
+        )
