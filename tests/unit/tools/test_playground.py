@@ -112,3 +112,10 @@ def test_the_pod_asks_for_its_share_of_the_nics(nics, gpus, requested):
 def test_the_text_also_holds_for_the_manuals_dgx_with_four_nics(cpus, gpus, phase):
     with playground_with([3, 1, 7, 5])("restricted", cpus, gpus) as cluster:
         assert cluster.pod("trainer").phase == phase
+
+
+def test_the_first_diagram_shows_the_gpu_plugin_if_the_nics_are_listed_last():
+    with playground_with([3, 1, 7, 5])("restricted", 24, 2) as cluster:
+        drawing = cluster.handshake().svg()
+    assert "nvidia.com/gpu" in drawing
+    assert NIC not in drawing
