@@ -316,6 +316,16 @@ def test_saving_leaves_grpc_in_place_for_a_thread_that_still_reads_a_stream(monk
     assert seen == [modules]
 
 
+@pytest.mark.parametrize("name", ["pb", "grpc"])
+@pytest.mark.parametrize("value", [3, None, [object()], pytest], ids=["number", "none", "list", "module"])
+def test_saving_ignores_a_students_variable_with_the_name_of_an_import(tmp_path, name, value):
+    program = run_notebook()
+    before = lab.save(program["main"], tmp_path / "before.py").read_bytes()
+    program[name] = value
+    assert lab.save(program["main"], tmp_path / "after.py").read_bytes() == before
+    assert program[name] is value
+
+
 def test_saving_never_overwrites_another_file(tmp_path):
     main, path = run_notebook()["main"], tmp_path / "mine.py"
     assert lab.save(main, path) == lab.save(main, path) == path
