@@ -25,6 +25,9 @@ TEXTS = [
     "1. GPU",
     "> 8 GPUs",
     "The cell_size is 4. So is cell__x. Then _cell, cells_ and __button__ follow. It reads my_lab.yaml.",
+    "The ClickHouse pod runs. Its click_count is 4. It reads a clickstream.",
+    "It runs on lab.example.com. So does gpu-lab.example.ac.uk. It asks for lab.example.org/gpu.",
+    "See https://lab.example.cloud/a for more. So says https://example.com/click/lab.html too.",
     "<summary>One</summary> stray ` and https://example.com/a_b?c=1&d=2",
 ]
 
@@ -38,6 +41,21 @@ def notes_of(visual):
 
 def diagram(caption):
     return {"steps": [{"title": "Talk", "caption": caption, "svg": "<svg/>", "file": ""}]}
+
+
+@pytest.mark.parametrize(
+    "instruction",
+    [
+        "Double-click a GPU.",
+        "Clicking https://lab.example.com opens it.",
+        "Each GPU is clickable.",
+        "Call `lab.check(fits)`.",
+        "Print `lab.cluster.nodes`.",
+        "Call lab.cluster.go().",
+    ],
+)
+def test_speaker_notes_leave_out_instructions_for_the_notebook(instruction):
+    assert [note.get_text() for note in notes_of(diagram(f"{instruction} Both fit."))] == ["Both fit."]
 
 
 @pytest.mark.parametrize("typed", TEXTS)
