@@ -19,6 +19,7 @@ COMMITS = (
     "88b4ecfa",  # 0.5.15
     "b774c956",  # 0.5.16
     "dbeaa849",  # 0.5.17
+    "4a58f164",  # 0.5.18
 )
 """The releases that are recorded in full, oldest first. `freeze` prints the line for a new one.
 
