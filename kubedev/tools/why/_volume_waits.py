@@ -1,6 +1,5 @@
 """Name the volumes that keep a pod Pending although it fits on a node."""
 
-import shlex
 from collections.abc import Iterable, Iterator
 
 from kubedev.api.objects import Pod
@@ -8,6 +7,7 @@ from kubedev.scheduler.plugins.volumes.csi_translation import plugin_named
 from kubedev.scheduler.plugins.volumes.pod_claims import pod_claims
 from kubedev.scheduler.plugins.volumes.volume_binding import SELECTED_NODE
 from kubedev.tools.dump.dump import Dump
+from kubedev.tools.why.remedies.safety import kubectl_command
 from kubedev.tools.why.wording import abbreviate
 
 
@@ -23,7 +23,7 @@ def describe_volume_waits(dump: Dump, pods: Iterable[Pod]) -> Iterator[str]:
             waiting.setdefault(in_tree.driver if in_tree else storage_class.provisioner, []).append(key)
     for provisioner, keys in waiting.items():
         namespace, _, name = keys[0].partition("/")
-        command = shlex.join(["kubectl", "describe", "pvc", name, "-n", namespace])
+        command = kubectl_command("describe pvc", [name], "-n", namespace)
         yield (
             "A pod stays Pending until each of its PersistentVolumeClaims has a volume. The provisioner "
             f"{provisioner} has yet to provide one for {abbreviate(keys, 4)}. It may still be at work. "

@@ -78,3 +78,8 @@ def test_a_bound_claim_gets_no_note_although_it_keeps_its_annotation(run):
 def test_the_command_quotes_the_claims_name(run):
     (note,) = waits(run("why", [*CLASSES, claim("a; b"), server("a; b")]))
     assert shlex.split(note.partition("describe pvc")[2]) == ["a; b", "-n", "default"]
+
+
+def test_a_claims_name_cannot_become_a_flag(run):
+    (note,) = waits(run("why", [*CLASSES, claim("-A"), server("-A")]))
+    assert shlex.split(note.partition("describe pvc")[2]) == ["-n", "default", "--", "-A"]
