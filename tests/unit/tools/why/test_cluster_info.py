@@ -98,6 +98,11 @@ def test_only_a_list_of_all_pods_completes_the_dump(save, strict, tmp_path, dump
     assert strict(*files) == strict(*reversed(files)) == status
 
 
+def test_one_exported_pod_does_not_complete_the_dump(save, strict, tmp_path):
+    append(tmp_path / "dns.json", json.dumps(DNS))
+    assert strict(save(DEFAULT, [DNS]), str(tmp_path / "dns.json")) == 2
+
+
 def test_appended_outputs_count_as_they_do_in_separate_files(strict, tmp_path):
     path = tmp_path / "saved"
     for _ in range(2):
