@@ -12,7 +12,7 @@ from kubedev.tools.why.wording import abbreviate
 
 
 def describe_volume_waits(dump: Dump, pods: Iterable[Pod]) -> Iterator[str]:
-    """Yield a note for each provisioner of the pods' claims that have a node, but no volume yet."""
+    """Yield one note per provisioner about the claims that have a selected node but no volume."""
     waiting: dict[str, list[str]] = {}
     for key in dict.fromkeys(f"{pod.namespace}/{used.name}" for pod in pods for used in pod_claims(pod)):
         claim = dump.objects.get("PersistentVolumeClaim", {}).get(key)
@@ -25,7 +25,7 @@ def describe_volume_waits(dump: Dump, pods: Iterable[Pod]) -> Iterator[str]:
         namespace, _, name = keys[0].partition("/")
         command = kubectl_command("describe pvc", [name], "-n", namespace)
         yield (
-            "A pod stays Pending until each of its PersistentVolumeClaims has a volume. The provisioner "
-            f"{provisioner} has yet to provide one for {abbreviate(keys, 4)}. It may still be at work. "
-            f"If the wait goes on, check that the provisioner is running, and read a claim's events: {command}"
+            "A pod can't start until each of its PersistentVolumeClaims has a volume. The provisioner "
+            f"{provisioner} hasn't provided one for {abbreviate(keys, 4)}. It may just need more time. "
+            f"If the pod stays Pending, check that the provisioner is running, and read the claim's events: {command}"
         )
