@@ -359,3 +359,19 @@ def test_an_unknown_section_is_explained_and_nothing_is_written(own_notebook, ca
     assert command.main([str(own_notebook), f"{own_notebook}:9", "--combine", "--out", str(out)]) == 1
     assert "no section matches '9'" in capsys.readouterr().out
     assert list(out.iterdir()) == []
+
+
+@pytest.mark.parametrize(
+    ("sentence", "is_kept"),
+    [
+        ("A missing socket tells the plugin to start over.", True),
+        ("The plugin has to register again to start over.", True),
+        ("There are two more options.", True),
+        ("You can run it again to start over.", False),
+        ("Rerun it to start over.", False),
+        ("The version is under **More options**.", False),
+    ],
+)
+def test_the_notes_keep_a_sentence_that_only_sounds_like_an_instruction(sentence, is_kept):
+    (slide,) = plan_talk(notebook(text(f"## Story\n\nFirst. {sentence}"), tour("One")), HERE).slides
+    assert (sentence in slide.notes[0]) is is_kept
