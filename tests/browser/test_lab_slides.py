@@ -64,6 +64,18 @@ def test_every_lab_is_a_talk_with_no_small_or_cropped_text(show, deck_of, lab):
     assert slides.page.locator(".answer-slide:has(.choices):not(:has(.lead))").count() == 0
 
 
+@for_each(LABS)
+def test_the_notes_of_every_repair_exercise_start_with_its_answer(show, deck_of, lab):
+    exercises = re.findall(r'"#+ (Exercise.*)\\n"', lab.read_text("utf-8"))
+    guide = re.sub(r"[\s`]", "", (lab.parent / "teaching.md").read_text("utf-8"))
+    pages = show(deck_of(lab)).page.locator("section.page") if exercises else None
+    for heading in exercises:
+        first_note = pages.filter(has_text=heading).first.locator(".notes > p").first.text_content()
+        answer = re.sub(r"\s", "", first_note.partition(" ")[2])
+        assert len(answer) > 20
+        assert re.search(rf"Together:[^*]+\*\*{re.escape(answer)}", guide)
+
+
 def test_cropped_and_tiny_content_is_noticed(show, small_talk):
     slides = show(small_talk / "small.html")
     for style, problem in [
