@@ -1,5 +1,7 @@
 """The keyboard keeps working after a click in any kind of widget."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 
@@ -25,6 +27,16 @@ cluster.apply("one-gpu")""",
     "lab19.diagnose(lab19.incident(2))",
     'cluster.allocation("trainer")',
 ]
+FIELDS = [
+    'Cluster(transport="memory").show()',
+    """from kubedev.views.controls import Control, Entry, make_action
+from kubedev.views.picture import Picture
+from kubedev.views.widgets.stage import Frame, Stage
+field = Control("name", 4, 4, 200, 28, Entry("Your team", "", make_action("name")))
+frame = Frame(Picture("Teams", "", 40, (field,), (), "A field"))
+stage = Stage([frame], on_action=lambda action, *_: stage.report(action["value"]))
+stage""",
+]
 # Count the key's commands instead of running them, which would replace the widget.
 CATCH_RUNS = """() => {
   const { commands } = window.jupyterapp, execute = commands.execute.bind(commands);
@@ -38,7 +50,7 @@ CATCH_RUNS = """() => {
 def lab(chromium, lab_server):
     context = chromium.new_context(viewport={"width": 1366, "height": 5000}, reduced_motion="reduce")
     lab = LabPage(context.new_page(), lab_server)
-    lab.open(write_lab(lab_server.folder / "focus", *CELLS))
+    lab.open(write_lab(lab_server.folder / "focus", *CELLS, *FIELDS))
     lab.run_all()
     wait_for_widgets(lab.page)
     lab.page.evaluate(CATCH_RUNS)
@@ -91,6 +103,51 @@ def test_the_live_diagram(lab):
     ):  # Next is disabled at the end, and the last one goes away.
         panel.press(WORDS[label])
         assert_shift_enter_works(lab)
+
+
+def confirm_with_an_input_method(lab, text, modifiers=0):
+    """Compose some text and confirm it with Enter, in Chromium's emulation of an input method."""
+    session = lab.page.context.new_cdp_session(lab.page)
+    session.send("Input.imeSetComposition", {"text": text, "selectionStart": 1, "selectionEnd": 1})
+    key = {"key": "Enter", "code": "Enter", "windowsVirtualKeyCode": 229, "modifiers": modifiers}
+    session.send("Input.dispatchKeyEvent", {"type": "rawKeyDown", **key})
+    session.send("Input.insertText", {"text": text})
+    session.send("Input.dispatchKeyEvent", {"type": "keyUp", **key})
+    lab.settle()
+
+
+def test_enter_works_in_the_live_diagrams_forms(lab):
+    panel, keyboard = PanelPage(lab.page, lab.output(len(CELLS)).locator(".kd-theatre")), lab.page.keyboard
+    panel.root.get_by_role("button", name=re.compile("Start.*plugin")).first.click()
+    confirm_with_an_input_method(lab, "あ")
+    resource = panel.root.locator("input[name=resource]")
+    expect(resource).to_be_visible()
+    resource.fill("nvidia.com/gpu")
+    panel.root.locator("input[name=devices]").fill("3")
+    keyboard.press("Enter")
+    expect(panel.devices).to_have_count(3)
+    assert_shift_enter_works(lab)
+
+    panel.press(ui_text("live.button.add-pod"))
+    manifest = panel.root.locator("textarea")
+    before = manifest.input_value()
+    manifest.press("Control+End")
+    keyboard.press("Enter")
+    keyboard.type("# ")
+    confirm_with_an_input_method(lab, "あ", modifiers=8)  # Shift
+    expect(manifest).to_have_value(f"{before}\n# あ")
+    expect(manifest).to_be_visible()
+    keyboard.press("Shift+Enter")
+    expect(panel.pods).to_have_count(1)
+
+
+def test_a_text_field_in_a_diagram_takes_keys_and_sends_its_text_on_enter(lab):
+    panel = PanelPage(lab.page, lab.output(len(CELLS) + 1).locator(".kd-theatre"))
+    panel.svg.locator("input").press_sequentially("vision ")
+    confirm_with_an_input_method(lab, "あ")
+    expect(panel.notice).to_be_hidden()
+    lab.page.keyboard.press("Enter")
+    expect(panel.notice).to_contain_text("vision あ")
 
 
 def test_a_tour_keeps_its_arrow_keys(lab):
