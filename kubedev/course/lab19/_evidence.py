@@ -12,7 +12,8 @@ class Clue:
     """A command that shows something about one link of the chain.
 
     `pattern` picks the output that matters, of which the first `limit` different matches are kept. In the command,
-    `PLUGIN_ON(node)` stands for the plugin's pod on that node, whose name isn't known in advance.
+    `PLUGIN_ON(node)` stands for the plugin's pod on that node, whose name isn't known in advance. A clue that isn't
+    `conclusive` bears on a cause, but doesn't rule it out.
     """
 
     link: str
@@ -20,6 +21,7 @@ class Clue:
     pattern: str
     remark: str
     limit: int = 2
+    conclusive: bool = True
 
     def follow(self, cluster: Cluster) -> "Evidence":
         """Run the command. The evidence has no lines if the output doesn't match."""

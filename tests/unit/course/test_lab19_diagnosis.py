@@ -215,3 +215,13 @@ def test_a_choice_that_can_be_true_of_another_pod_names_the_ticket_and_keeps_its
         card = lab.diagnose(cluster)
         card.answer("Manifest", cause)  # Only the first answer is saved.
         assert card.answer("Manifest", old) == card.answer("Manifest", CAUSE_CHOICES[cause])
+
+
+@pytest.mark.parametrize("number", [1, 3, 7, 8, 10, 15])
+def test_a_node_without_gpus_doesnt_rule_out_a_failed_one(number):
+    with lab.incident(number) as cluster:
+        verdict = INCIDENT_OF[cluster].diagnose(cluster, "gpu", "failed-gpu")
+    empty = [line.split()[0] for line in verdict.evidence.lines if line.split()[1:] == ["0", "0"]]
+    assert bool(empty) is (number in (1, 7, 15))
+    assert ("rules it out" in verdict.message) is not bool(empty)
+    assert re.findall(r"gpu-node-\d", verdict.evidence.clue.remark) == empty
