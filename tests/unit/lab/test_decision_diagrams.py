@@ -353,3 +353,35 @@ def test_every_diagram_of_a_cluster_can_be_saved_and_has_a_graph(tmp_path):
         with pytest.raises(ValueError, match=r"\.svg"):
             diagram.save(tmp_path / "diagram.png")
     assert [path.name for path in tmp_path.iterdir()] == ["diagram.svg"]
+
+
+@pytest.mark.parametrize(
+    ("policy", "numa", "devices", "amounts", "settings", "by_chance"),
+    [
+        ("none", 2, {GPU: 8, NIC: 8}, {"cpu": "100m", "gpu": 4, "nic": 4}, {}, True),
+        ("none", 2, {GPU: [0, 0]}, {"cpu": 2, "gpu": 1}, {}, True),
+        ("none", 2, {GPU: [0], NIC: [None]}, {"cpu": 2, "gpu": 1, "nic": 1}, {}, True),
+        ("none", 2, {GPU: [0]}, {"cpu": 2}, STATIC_MEMORY, True),
+        ("best-effort", 2, {GPU: 8, NIC: 8}, {"cpu": "100m", "gpu": 4, "nic": 4}, {}, False),
+        ("none", 1, {GPU: 8, NIC: 8}, {"cpu": 2, "gpu": 4, "nic": 4}, STATIC_MEMORY, False),
+        ("none", 2, {GPU: 8}, {"cpu": "100m", "gpu": 2}, {}, False),
+        ("none", 2, {GPU: [1]}, {"cpu": 2, "gpu": 1}, {}, False),
+        ("none", 2, {GPU: [0], NIC: [0, None]}, {"cpu": "100m", "gpu": 1, "nic": 1}, {}, False),
+        ("none", 2, {GPU: 8, NIC: [None]}, {"cpu": "100m", "gpu": 1, "nic": 1}, {}, False),
+    ],
+)
+def test_an_alignment_is_called_chance_if_nothing_kept_the_resources_together(
+    policy, numa, devices, amounts, settings, by_chance
+):
+    server = Server(cpus=32, sockets=numa, numa=numa, memory="64Gi", devices=devices)
+    cluster = run(start(server, policy, **settings), **amounts)
+    assert cluster.pod("trainer").phase == "Running"
+    assert ("chance" in cluster.alignment("trainer").caption) is by_chance
+
+
+def test_an_alignment_isnt_chance_if_the_other_numa_node_is_full():
+    cluster = start(Server(cpus=32, sockets=2, devices={GPU: 2, NIC: 2}), "none")
+    for name in ("first", "second"):
+        run(cluster, name, cpu="100m", gpu=1, nic=1)
+        assert len(cluster.numa_nodes_of(name)) == 1
+    assert ["chance" in cluster.alignment(name).caption for name in ("first", "second")] == [True, False]
