@@ -15,6 +15,7 @@ from kubedev.course.pod_manifest import GPU
 from kubedev.kubelet.topology.hint import TopologyHint
 from kubedev.lab import Cluster
 from kubedev.views.diagrams.numa.machine import read_hardware
+from tests.support.admissions import container, pod
 
 
 def test_the_cluster_and_its_drawing_have_free_cpus_and_gpus_on_different_nodes():
@@ -139,3 +140,40 @@ def test_the_repair_credits_the_cpus_that_are_aligned_with_all_three_gpus(
 ):
     _, explanation = verdict_with_helper(main, helper, as_sidecar=as_sidecar, scope=scope)
     assert [int(number) for number in re.findall(r"\d+", explanation)] == aligned_and_extra_cpus
+
+
+def explain_repair(manifest, before, after=""):
+    """Return the explanation for a `trainer` that is created between two changes to the kubelet's settings."""
+    scenario = lab.lesson.scenarios["idle-node"]()
+    with scenario.start() as broken:
+        broken.delete("trainer")
+        broken.apply(f"{kubelet_yaml('restricted')}\n{before}")
+        broken.advance(60)
+        broken.apply(json.dumps(manifest))
+        if after:
+            broken.apply(f"{kubelet_yaml('restricted')}\n{after}")
+        broken.advance(60)
+        assert all(scenario.progress(broken))
+        return scenario.after_pass(broken)
+
+
+@pytest.mark.parametrize("cpus", [2, 4, 8])
+@pytest.mark.parametrize("after", ["", "topologyManagerScope: container"])
+def test_the_repair_credits_the_init_container_under_the_pod_scope(cpus, after):
+    apps = container("main", cpus, gpu=3), container("logs", "2500m")
+    manifest = pod("trainer", *apps, init=[container("load", 9)])
+    explanation = explain_repair(manifest, "topologyManagerScope: pod", after)
+    assert "init container" in explanation
+    assert not re.search(r"\d", explanation)
+
+
+def test_the_repair_ignores_a_scope_that_was_set_after_the_admission():
+    manifest = pod("trainer", container("main", 9, gpu=3), container("helper", 2))
+    explanation = explain_repair(manifest, "", "topologyManagerScope: pod")
+    assert re.findall(r"\d+", explanation) == ["9", "7"]
+
+
+def test_the_repair_gives_no_false_reason_if_a_cpu_option_got_the_pod_in():
+    option = "featureGates: {CPUManagerPolicyAlphaOptions: true}\ncpuManagerPolicyOptions: {align-by-socket: 'true'}"
+    explanation = explain_repair(pod("trainer", container("main", 4, gpu=3)), option)
+    assert not re.search(r"\d|init container", explanation)
