@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from kubedev.api.parsing._leftovers import doubt_unread
 from kubedev.api.parsing.kinds import Values, flatten
 from kubedev.api.parsing.pasted_text import Remarks, split_segments
 from kubedev.api.parsing.yaml_reader import Document, documents
@@ -29,7 +30,9 @@ def read_documents(text: str, source: str, remarks: Remarks) -> Iterator[Documen
     number = 0
     for segment in split_segments(text, source, remarks):
         before = number
-        for document in documents(segment.text, segment.lines_before):
+        for document in documents(
+            segment.text, segment.lines_before, on_unread=doubt_unread(source, remarks)
+        ):
             number = before + document.number
             yield replace(document, number=number)
 

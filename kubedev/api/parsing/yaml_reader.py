@@ -21,7 +21,9 @@ import yaml
 
 from kubedev._errors import KubedevError
 from kubedev.api.gocompat.text import quote
+from kubedev.api.parsing._leftovers import OnUnread, find_appended_json, report_rest
 from kubedev.api.parsing.limits import MAX_ALIAS_RATIO, MAX_DEPTH, MIN_ALIAS_RATIO
+from kubedev.api.parsing.pasted_text import Segment
 from kubedev.api.parsing.yaml_scalars import (
     ScalarError,
     key_to_string,
@@ -90,12 +92,16 @@ class Document:
 
 
 def documents(
-    text: str, offset: int = 0, duplicate_keys: list[YAMLError] | None = None
+    text: str,
+    offset: int = 0,
+    duplicate_keys: list[YAMLError] | None = None,
+    on_unread: OnUnread | None = None,
 ) -> Iterator[Document]:
     """Yield the documents that aren't empty, or raise YAMLError.
 
-    If the text is only part of a file, `offset` is the number of lines that come before it. `duplicate_keys` is
-    the same as for `parse_document`.
+    If the text is only part of a file, `offset` is the number of lines that come before it. `duplicate_keys` and
+    `on_unread` are the same as for `parse_document`. With `on_unread`, this also reads the JSON that follows a JSON
+    array, which kubectl doesn't.
     """
     text = SURROGATES.sub("\ufffd", text)
     if text.lstrip().startswith("{") and (values := from_json(text, duplicate_keys)) is not None:
@@ -103,9 +109,15 @@ def documents(
         return
     number = 0
     for lines_before, chunk in split_at_separators(text, offset):
-        if number or CONTENT.search(chunk) or lines_before > offset:
+        if on_unread and len(spans := find_appended_json(chunk)) > 1:
+            for part in Segment(lines_before, chunk).cut(spans):
+                for value in from_json(part.text, duplicate_keys) or ():
+                    number += 1
+                    yield Document(number, part.lines_before, part.text, value)
+            report_rest(chunk, spans[-1][1], lines_before, on_unread)
+        elif number or CONTENT.search(chunk) or lines_before > offset:
             number += 1
-            value = parse_document(chunk, lines_before, duplicate_keys)
+            value = parse_document(chunk, lines_before, duplicate_keys, on_unread)
             if value is not None:
                 yield Document(number, lines_before, chunk, value)
 
@@ -324,8 +336,13 @@ def allowed_alias_ratio(nodes: int) -> float:
     return MAX_ALIAS_RATIO - (MAX_ALIAS_RATIO - MIN_ALIAS_RATIO) * progress
 
 
-def parse_document(chunk: str, lines_before: int = 0, duplicate_keys: list[YAMLError] | None = None) -> Any:
-    """Parse the first YAML document.
+def parse_document(
+    chunk: str,
+    lines_before: int = 0,
+    duplicate_keys: list[YAMLError] | None = None,
+    on_unread: OnUnread | None = None,
+) -> Any:
+    """Parse the first YAML document. If other text follows it, call `on_unread` with that text's line number.
 
     A duplicate key raises YAMLError. To collect those errors instead, pass a list as `duplicate_keys`.
     """
@@ -333,6 +350,8 @@ def parse_document(chunk: str, lines_before: int = 0, duplicate_keys: list[YAMLE
     try:
         for event in yaml.parse(chunk, Parser):
             if type(event) is yaml.DocumentEndEvent:
+                if on_unread and event.end_mark:
+                    report_rest(chunk, event.end_mark.index, lines_before, on_unread)
                 break
             reader.handle_event(event)
     except yaml.MarkedYAMLError as error:

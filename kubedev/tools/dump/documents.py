@@ -17,6 +17,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from kubedev.api.field_reader import FieldError
+from kubedev.api.parsing._leftovers import doubt_unread
 from kubedev.api.parsing.dump_kinds import HOW_TO_DUMP
 from kubedev.api.parsing.encodings import decode_text
 from kubedev.api.parsing.kinds import Values, is_list
@@ -202,12 +203,15 @@ def _parse_segment(segment: Segment, source: str, remarks: Remarks) -> list[Any]
 
     looks_like_json = STRICT_JSON.match(segment.text)
     if len(segment.text) > SLOW_YAML_BYTES and looks_like_json:
-        _check_json(segment)  # otherwise the YAML parser would find the same error, but slowly
+        _check_json(
+            segment, may_go_on=True
+        )  # otherwise the YAML parser would find the same error, but slowly
     elif len(segment.text) > SLOW_YAML_BYTES:
         check_size(len(segment.text), MAX_YAML_BYTES, "the YAML", "Create the dump with -o json")
         remarks.note(f"{source} is YAML. kubedev reads JSON (-o json) much faster.")
     try:
-        return [document.value for document in documents(segment.text, segment.lines_before)]
+        parsed = documents(segment.text, segment.lines_before, on_unread=doubt_unread(source, remarks))
+        return [document.value for document in parsed]
     except YAMLError as error:
         if not error.is_syntax_error:
             raise InputError(str(error)) from None
@@ -218,11 +222,16 @@ def _parse_segment(segment: Segment, source: str, remarks: Remarks) -> list[Any]
         ) from None
 
 
-def _check_json(segment: Segment) -> None:
-    """Raise InputError with the position of the first mistake in a JSON segment."""
+def _check_json(segment: Segment, may_go_on: bool = False) -> None:
+    """Raise InputError with the position of the first mistake in a JSON segment.
+
+    With `may_go_on`, text after the first JSON value isn't a mistake.
+    """
     try:
         json.JSONDecoder(object_pairs_hook=len, parse_int=len).decode(segment.text)
     except json.JSONDecodeError as error:
+        if may_go_on and error.msg == "Extra data":
+            return
         if error.pos >= len(segment.text.rstrip()) or error.msg.startswith("Unterminated"):
             raise InputError(TRUNCATED) from None
         line = segment.lines_before + error.lineno
