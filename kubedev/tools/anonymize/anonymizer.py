@@ -81,9 +81,10 @@ class Anonymizer:
         version, kind = str(obj.get("apiVersion") or "v1"), str(obj.get("kind"))
         if not is_on_allow_list(obj):
             if kind == NOTES_HEADER["kind"]:
-                self._doubts.append(
-                    "The input had already been anonymized, and that earlier run left something out."
-                )
+                if obj.get("doubts"):
+                    self._doubts.append(
+                        "The input had already been anonymized, and that earlier run left something out."
+                    )
             elif _can_affect_scheduling(version, kind, obj):
                 self._doubts.append("Some objects that can affect scheduling were left out.")
             return False
@@ -136,14 +137,19 @@ class Anonymizer:
             self.add(obj)
         self.finish()
 
-    def lines(self) -> Iterator[str]:
-        """Yield each anonymized object as one line of JSON, followed by the doubts if there are any."""
+    def lines(self, omits_namespaces: bool = False) -> Iterator[str]:
+        """Yield each anonymized object as one line of JSON, followed by the doubts if there are any.
+
+        `omits_namespaces` records that the input was a partial `cluster-info dump`, which the copy wouldn't show.
+        """
         for one in self._objects:
             yield self._names.fill(one if isinstance(one, str) else self._encode(one))
-        if doubts := self.doubts:
-            sentences = [
-                f"This dump was anonymized, which may have changed the verdict. {one}" for one in doubts
-            ]
+        sentences = [
+            f"This dump was anonymized, which may have changed the verdict. {one}" for one in self.doubts
+        ]
+        if omits_namespaces:
+            yield self._encode({**NOTES_HEADER, "doubts": sentences, "omitsNamespaces": True})
+        elif sentences:
             yield self._encode({**NOTES_HEADER, "doubts": sentences})
 
     @property

@@ -10,10 +10,12 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubedev.api.parsing.dump_kinds import HOW_TO_DUMP
+from kubedev.api.parsing.pasted_text import Remarks
 from kubedev.console import Parser, report_error
 from kubedev.tools.anonymize.anonymizer import Anonymizer
-from kubedev.tools.dump.documents import read_entries
-from kubedev.tools.dump.sources import DumpError
+from kubedev.tools.dump._cluster_info import PARTIAL_DUMP, NamespaceCoverage
+from kubedev.tools.dump.documents import Entry
+from kubedev.tools.dump.sources import DumpError, read_sources, wrap_read_errors
 
 __all__ = ["main"]
 
@@ -44,11 +46,18 @@ def main(argv: Sequence[str] | None = None) -> int:
             gc.enable()
 
 
+def _read(dumps: Sequence[str], remarks: Remarks, coverage: NamespaceCoverage) -> Iterator[tuple[str, Entry]]:
+    for source, data in read_sources(dumps, remarks):
+        with wrap_read_errors(source):
+            for entry in coverage.parse_entries(data, source, remarks):
+                yield source, entry
+
+
 def _run(dumps: Sequence[str]) -> int:
-    anonymizer = Anonymizer()
+    anonymizer, coverage = Anonymizer(), NamespaceCoverage()
     unread: list[str] = []
     left_out: dict[str, Counter[str]] = {}
-    for source, entry in read_entries(dumps, skipped=unread):
+    for source, entry in _read(dumps, Remarks(uncertain=unread), coverage):
         try:
             if not anonymizer.add(entry.values()):
                 left_out.setdefault(source, Counter())[entry.kind or "objects without a kind"] += 1
@@ -60,12 +69,14 @@ def _run(dumps: Sequence[str]) -> int:
         anonymizer.add_doubt("Some of the input wasn't read.")
     anonymizer.finish()
     separator = '{"apiVersion":"v1","kind":"List","items":[\n'
-    for line in anonymizer.lines():
+    for line in anonymizer.lines(coverage.is_partial()):
         sys.stdout.write(separator + line)
         separator = ",\n"
     sys.stdout.write("\n]}\n")
     for sentence in (*unread, *_notes(anonymizer, left_out)):
         report_error(NAME, sentence)
+    if coverage.is_partial():
+        report_error(NAME, PARTIAL_DUMP)
     return 0
 
 

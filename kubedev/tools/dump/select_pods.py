@@ -17,6 +17,7 @@ from kubedev.api.quantity import Quantity
 from kubedev.api.unmodeled import unmodeled_fields
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump, was_rejected
+from kubedev.tools.dump.missing_kinds import Inventory
 from kubedev.tools.dump.sources import DumpError
 
 if TYPE_CHECKING:
@@ -53,8 +54,11 @@ class SelectedPod:
     identical_pods: tuple[Pod, ...] = field(default=(), compare=False, repr=False)
 
 
-def select_by_name(dump: Dump, name: str) -> SelectedPod:
-    """Find a pod by `name` or `namespace/name`. Raises DumpError."""
+def select_by_name(dump: Dump, name: str, namespace: str = "", is_live: bool = False) -> SelectedPod:
+    """Find a pod by `name` or `namespace/name`. Raises DumpError.
+
+    `namespace` and `is_live` are the command's -n and --live. They decide whether the error may suspect a partial dump.
+    """
     names = [name] if "/" in name else [key for key in dump.pods if key.partition("/")[2] == name]
     if len(names) > 1:
         raise DumpError(f"several pods are named {name}. Choose from {', '.join(sorted(names)[:6])}")
@@ -62,7 +66,8 @@ def select_by_name(dump: Dump, name: str) -> SelectedPod:
         suggestions = similar_pod_names(dump, name) if len(dump.pods) < 10_000 else []
         count = "1 pod" if len(dump.pods) == 1 else f"{len(dump.pods)} pods"
         hint = f". Did you mean {' or '.join(suggestions)}?" if suggestions else f". The dump has {count}."
-        doubts = "".join(f" {sentence}" for sentence in dump.uncertain[:1])
+        missing = [] if is_live else Inventory(dump)._describe_missing_pods(namespace)
+        doubts = "".join(f" {sentence}" for sentence in (*dump.uncertain[:1], *missing))
         raise DumpError(f"{name} is neither a file nor a pod in the dump{hint}{doubts}")
     return SelectedPod(dump.pod(names[0]))
 

@@ -106,9 +106,9 @@ def select_workload(
     kind, where = kind or same_kind[0][0], f" in namespace {namespace}" if namespace else ""
     others = abbreviate([f"{key[2]} (namespace {key[1]})" for key in same_kind], 4)
     hint = f" It has {others}." if others else ""
-    raise DumpError(
-        f"the input has no {kind} {name}{where} and no pods of it.{hint} {_how_to_add(cluster, kind)}".strip()
-    )
+    missing = Inventory(dump, cluster.kubectl_results)._describe_missing_pods(namespace)
+    advice = " ".join([*missing, _how_to_add(cluster, kind)])
+    raise DumpError(f"the input has no {kind} {name}{where} and no pods of it.{hint} {advice}".strip())
 
 
 def _how_to_add(cluster: LoadedCluster, kind: str) -> str:

@@ -93,7 +93,7 @@ def _run(parser: Parser, argv: Sequence[str] | None) -> int:
             raise DumpError(NO_NODES)
         brief = not (name or options.manifests)
         view = cluster.scheduler_view(one.pod for one in selected)
-        report = build_report(dump, view, selected, options.explain, brief, progress.show)
+        report = build_report(dump, view, selected, options.explain, brief, progress.show, namespace)
     except (DumpError, FieldError) as error:
         progress.clear()
         return report_error(parser.prog, str(error), 2)
@@ -194,7 +194,7 @@ def _select_pods(cluster: LoadedCluster, name: str, options: argparse.Namespace)
         ):
             hint = f" kubectl couldn't list all pods ({problem}), so select the pod's namespace with -n."
         raise DumpError(f"pod {key} not found.{hint}")
-    return [select_by_name(dump, key)]
+    return [select_by_name(dump, key, namespace, options.live)]
 
 
 def _note_namespace_scope(report: dict[str, Any], cluster: LoadedCluster, all_namespaces: bool) -> None:

@@ -118,3 +118,44 @@ def test_lists_in_a_containers_log_are_ignored(strict, tmp_path):
     cluster_info(path, "json text", BUILT_IN)
     append(path, "==== END logs for container c of pod default/web ====")
     assert strict(str(path)) == 2
+
+
+@pytest.mark.parametrize(
+    ("namespaces", "options", "is_doubted"),
+    [
+        (DEFAULT, [], True),
+        (DEFAULT, ["-n", "team"], True),
+        (DEFAULT, ["-n", "default"], False),
+        (BUILT_IN, [], False),
+    ],
+)
+def test_pods_may_be_waiting_in_a_namespace_that_was_left_out(save, capsys, namespaces, options, is_doubted):
+    path = save(namespaces)
+    assert main(["why", path, *options, "--strict"]) == (2 if is_doubted else 0)
+    for name in ("trainer", "job/trainer"):
+        assert main(["why", path, name, *options]) == 2
+        assert ("cluster-info" in capsys.readouterr().err) is is_doubted
+
+
+def test_other_signs_of_missing_pods_count_too(tmp_path):
+    owner = {
+        "apiVersion": "apps/v1",
+        "kind": "StatefulSet",
+        "metadata": {"name": "db"},
+        "status": {"replicas": 1},
+    }
+    objects = node("n1"), DNS, WEB
+    assert main(["why", dump(tmp_path, *objects), "--strict"]) == 0
+    assert main(["why", dump(tmp_path, *objects, stored(owner, namespace="team")), "--strict"]) == 2
+
+
+@pytest.mark.parametrize(("namespaces", "status"), [(DEFAULT, 2), (BUILT_IN, 0)])
+def test_an_anonymized_copy_has_the_same_doubts(save, strict, tmp_path, capsys, namespaces, status):
+    path = save(namespaces)
+    for name in ("copy.json", "copy-of-the-copy.json"):
+        capsys.readouterr()
+        assert main(["anonymize", path]) == 0
+        append(tmp_path / name, capsys.readouterr().out)
+        path = str(tmp_path / name)
+        assert main(["why", path, "--strict"]) == strict(path) == status
+        assert strict(path, gpus="3") == 1
