@@ -484,11 +484,14 @@ class UsesWatcher(Plugin):
 
     registers_again = False
 
+    def endpoint_for_get_info(self):
+        return self.socket
+
     def services(self):
         info = registration_pb.PluginInfo(
             type=b"DevicePlugin",
             name=self.resource.encode(),
-            endpoint=self.socket.encode(),
+            endpoint=self.endpoint_for_get_info().encode(),
             supported_versions=[self.version.encode()],
         )
         registration = {
@@ -499,6 +502,11 @@ class UsesWatcher(Plugin):
 
     def register(self):
         return True
+
+
+class UsesWatcherWithFileName(UsesWatcher):
+    def endpoint_for_get_info(self):
+        return os.path.basename(self.socket)
 
 
 class UsesWatcherWithOldVersion(UsesWatcher):

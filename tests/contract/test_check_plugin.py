@@ -270,6 +270,13 @@ def test_a_plugin_can_register_through_plugins_registry() -> None:
     }
 
 
+def test_a_plugin_in_plugins_registry_is_told_to_return_a_full_path() -> None:
+    verdicts = verdicts_for(fake_plugins.UsesWatcherWithFileName, directory="registry")
+    assert "endpoint" in with_outcome(verdicts, "broken")
+    check = verdicts["endpoint"].duty
+    assert all("full path" in text and "empty" in text for text in (check.asks, check.advice))
+
+
 def test_a_rejected_handshake_is_reported_with_the_kubelets_message() -> None:
     verdicts = verdicts_for(
         fake_plugins.UsesWatcherWithOldVersion, replace(QUICK, renamed=0.1), directory="registry"

@@ -192,10 +192,12 @@ CHECKS = (
     ),
     Check(
         "endpoint",
-        "The endpoint is the file name of the plugin's socket in the socket directory.",
+        "In a Register request, the endpoint is the file name of the plugin's socket in the socket directory. "
+        "In GetInfo's response, it's the socket's full path, or empty.",
         f"{_SERVER}: Register; google.golang.org/grpc/clientconn.go: initParsedTargetAndResolverBuilder",
-        "Send only the file name. Avoid %, ?, # and control characters, "
-        "because the kubelet reads the name as part of a URL.",
+        "In Register, send only the file name. From GetInfo, return the full path, or leave the endpoint empty to "
+        "use the socket in plugins_registry. Avoid %, ?, # and control characters, "
+        "because the kubelet reads the endpoint as part of a URL.",
         "start",
         _check_endpoint,
     ),
