@@ -20,6 +20,7 @@ COMMITS = (
     "b774c956",  # 0.5.16
     "dbeaa849",  # 0.5.17
     "4a58f164",  # 0.5.18
+    "fb3f4783",  # 0.5.19
 )
 """The releases that are recorded in full, oldest first. `freeze` prints the line for a new one.
 
