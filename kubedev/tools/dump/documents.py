@@ -36,8 +36,8 @@ __all__ = ["Entry", "fast_json", "parse_entries", "read_entries"]
 TRAILING_DATA_ERROR = re.compile(r"trailing characters \(byte (\d+)\)")
 """Matches msgspec's error when one JSON document is followed by another."""
 NOT_SPACE = re.compile(rb"\S")
-STRICT_JSON = re.compile(r'\s*(?:\[\s*)?\{\s*"')
-"""Matches the start of a JSON object, or of a list of objects.
+STRICT_JSON = re.compile(r'\s*(?:\[\s*\]\s*)*(?:\[\s*)?\{\s*"')
+"""Matches the start of a JSON object, or of a list of objects. Empty lists may come first.
 
 YAML can start with a brace too, as in `{kind: Pod}`, so the pattern also requires a quote before the first key.
 """

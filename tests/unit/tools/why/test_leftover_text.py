@@ -52,10 +52,12 @@ def test_json_arrays_and_objects_are_read_in_any_order(tmp_path):
         assert [one.name for one in manifests.pods] == ["a", "b", "c"]
 
 
-@pytest.mark.parametrize("between", ["", "\n# the other pods\n"])
-def test_large_arrays_are_read_too(tmp_path, between):
+@pytest.mark.parametrize(("start", "between"), [("", ""), ("", "\n# the other pods\n"), ("[]\n", "\n")])
+def test_large_arrays_are_read_too(tmp_path, start, between):
     large = changed(pod("a"), annotations={"note": "😀" * 200_000})
-    assert len(read(tmp_path, json.dumps([large]) + between + json.dumps([pod("b")])).pods) == 2
+    cluster = read(tmp_path, start + json.dumps([large]) + between + json.dumps([pod("b")]))
+    assert len(cluster.pods) == 2
+    assert not mentions(cluster.why()["notes"], "YAML")
 
 
 @pytest.mark.parametrize("start", STARTS)
