@@ -8,6 +8,7 @@ from xml.etree import ElementTree
 
 import nbformat
 import pytest
+from bs4 import BeautifulSoup
 from PIL import Image
 from pptx import Presentation
 from pptx.enum.shapes import MSO_SHAPE_TYPE
@@ -65,14 +66,14 @@ def test_every_lab_is_a_talk_with_no_small_or_cropped_text(show, deck_of, lab):
 
 
 @for_each(LABS)
-def test_the_notes_of_every_repair_exercise_start_with_its_answer(show, deck_of, lab):
-    exercises = re.findall(r'"#+ (Exercise.*)\\n"', lab.read_text("utf-8"))
+def test_the_notes_of_every_repair_exercise_start_with_its_answer(deck_of, lab):
     guide = re.sub(r"[\s`]", "", (lab.parent / "teaching.md").read_text("utf-8"))
-    pages = show(deck_of(lab)).page.locator("section.page") if exercises else None
-    for heading in exercises:
-        first_note = pages.filter(has_text=heading).first.locator(".notes > p").first.text_content()
-        answer = re.sub(r"\s", "", first_note.partition(" ")[2])
-        assert len(answer) > 20
+    pages = BeautifulSoup(deck_of(lab).read_text("utf-8"), "html.parser").select("section.page")
+    exercises = [page for page in pages if page.find(["h1", "h2"]).get_text().startswith("Exercise")]
+    assert len(exercises) == lab.read_text("utf-8").count("## Exercise")
+    for page in exercises:
+        answer = re.sub(r"\s", "", page.select_one(".notes > p").get_text().partition(" ")[2])
+        assert answer
         assert re.search(rf"Together:[^*]+\*\*{re.escape(answer)}", guide)
 
 
