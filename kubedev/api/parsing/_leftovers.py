@@ -9,7 +9,7 @@ from kubedev.api.parsing.pasted_text import Remarks
 OnUnread = Callable[[int], None]
 """A function that is called with the line at which some unread text starts."""
 
-_FILLER = re.compile(r"(?:\s+|#.*|^\.\.\.(?!\S))*+", re.MULTILINE)
+_FILLER = re.compile(r"(?:\s+|#.*|^\.\.\.(?!\S))*", re.MULTILINE)
 _ARRAY_OF_OBJECTS = re.compile(r"\[\s*[{\]]")
 
 
