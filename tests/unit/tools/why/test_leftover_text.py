@@ -21,7 +21,7 @@ def as_list(*items):
 
 JSON_FORMS = [
     lambda one: json.dumps([one], indent=2) + "\n",
-    lambda one: "\n" + json.dumps([one], indent=0) + "\n",
+    lambda one: json.dumps([one], indent=0) + "\n",
     lambda one: json.dumps([one]),
     lambda one: json.dumps(as_list(one), indent=4) + "\n",
     lambda one: json.dumps(one) + "\n",
@@ -98,3 +98,9 @@ def test_kubectl_still_applies_only_the_first_document():
     with Cluster(transport="memory") as cluster:
         cluster.kubectl("apply -f -", stdin=text)
         assert [one.name for one in cluster.state.store.pods.values()] == ["a"]
+
+
+def test_an_unindented_object_is_still_read_after_left_over_text(tmp_path):
+    cluster = read(tmp_path, f"# two pods\n  {json.dumps(pod('a'))}\n[\n{json.dumps(pod('b'))}\n]\n")
+    assert cluster.pods == ("default/a", "default/b")
+    assert not cluster.why()["certain"]
