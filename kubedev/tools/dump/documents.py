@@ -203,9 +203,8 @@ def _parse_segment(segment: Segment, source: str, remarks: Remarks) -> list[Any]
 
     looks_like_json = STRICT_JSON.match(segment.text)
     if len(segment.text) > SLOW_YAML_BYTES and looks_like_json:
-        _check_json(
-            segment, may_go_on=True
-        )  # otherwise the YAML parser would find the same error, but slowly
+        # Otherwise, the YAML parser would find the same error, but slowly.
+        _check_json(segment, may_go_on=True)
     elif len(segment.text) > SLOW_YAML_BYTES:
         check_size(len(segment.text), MAX_YAML_BYTES, "the YAML", "Create the dump with -o json")
         remarks.note(f"{source} is YAML. kubedev reads JSON (-o json) much faster.")

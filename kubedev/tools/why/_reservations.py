@@ -37,7 +37,11 @@ def reserve(view: SchedulerView, decision: Decision) -> SchedulerView:
 
 
 class HeldRoom:
-    """The pods that wait for a volume, by node, unless `asked` has the same pod or a new one of its workload."""
+    """The room that pods hold on their nodes while they wait for a volume.
+
+    `asked` has the pods that the user asked about. A waiting pod doesn't count if it's one of them, or if its workload
+    comes from `-f`.
+    """
 
     def __init__(self, dump: Dump, view: SchedulerView, asked: Sequence[Pod] = ()) -> None:
         self._view = view
