@@ -173,7 +173,21 @@ def test_the_repair_ignores_a_scope_that_was_set_after_the_admission():
     assert re.findall(r"\d+", explanation) == ["9", "7"]
 
 
+BY_SOCKET = (
+    "featureGates: {CPUManagerPolicyAlphaOptions: true}\ncpuManagerPolicyOptions: {align-by-socket: 'true'}"
+)
+
+
 def test_the_repair_gives_no_false_reason_if_a_cpu_option_got_the_pod_in():
-    option = "featureGates: {CPUManagerPolicyAlphaOptions: true}\ncpuManagerPolicyOptions: {align-by-socket: 'true'}"
-    explanation = explain_repair(pod("trainer", container("main", 4, gpu=3)), option)
+    explanation = explain_repair(pod("trainer", container("main", 4, gpu=3)), BY_SOCKET)
     assert not re.search(r"\d|init container", explanation)
+
+
+def test_an_init_container_has_cpu_hints_even_if_no_other_container_does():
+    def explain(init_cpus, main_cpus, settings=""):
+        manifest = pod("trainer", container("main", main_cpus, gpu=3), init=[container("load", init_cpus)])
+        return explain_repair(manifest, f"topologyManagerScope: pod\n{settings}")
+
+    without_hints = explain("500m", "4500m")
+    assert explain(9, "4500m") == explain(9, 4) != without_hints
+    assert explain(2, "4500m", BY_SOCKET) == explain(2, 4, BY_SOCKET) != without_hints
