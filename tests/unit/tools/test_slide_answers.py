@@ -39,23 +39,25 @@ def answered(notebook, folder, mode="read"):
 
 
 @pytest.mark.parametrize("mode", ["read", "all", "none"])
-def test_the_notes_of_the_task_start_with_the_guides_paragraph(folder, mode):
+def test_the_notes_of_the_task_and_the_manifest_start_with_the_guides_paragraph(folder, mode):
     notebook, index = lab04()
     notebook.cells[index].source += "\n\n![A rack](https://example.com/rack.png)"
     notebook.cells.insert(index + 1, text("Work in pairs."))
-    (slide,) = answered(notebook, folder, mode)
-    assert "`trainer`" in slide.lead
-    assert slide.notes[0].endswith(ANSWER)
+    task, *others = answered(notebook, folder, mode)
+    assert "`trainer`" in task.lead
+    assert [slide.cell for slide in others] == ([] if mode == "none" else ["broken-fix"])
+    assert all(slide.notes[0].endswith(ANSWER) for slide in (task, *others))
 
 
 def test_an_exercise_without_output_gets_its_answer_too(folder):
     (slide,) = answered(read_notebook(find("04", packaged_labs_dir())), folder)
     assert slide.headline.startswith("Exercise")
+    assert "".join(slide.notes).count(ANSWER) == 1
 
 
 @pytest.mark.parametrize(
     ("options", "count"),
-    [(Options(), 1), (Options(sections="exercise"), 1), (Options(notes=False), 0), (Options(full=True), 0)],
+    [(Options(), 2), (Options(sections="exercise"), 2), (Options(notes=False), 0), (Options(full=True), 0)],
 )
 def test_only_a_talk_with_notes_has_the_answer(folder, options, count):
     assert slides_html(folder / "04.ipynb", lab04()[0], {}, options).count("Click nothing") == count
