@@ -14,17 +14,17 @@ CHECKOUT = Path(__file__).parents[2]
 
 
 @cache
-def _unpack():
-    command = ["git", "archive", RELEASE, "kubedev", "labs"]
+def _unpack(commit):
+    command = ["git", "archive", commit, "kubedev", "labs"]
     archive = subprocess.run(command, cwd=CHECKOUT, capture_output=True, check=False)
     if archive.returncode:
-        pytest.skip(f"this checkout doesn't have the commit {RELEASE}")
+        pytest.skip(f"this checkout doesn't have the commit {commit}")
     folder = TemporaryDirectory()  # It is deleted when Python exits.
     subprocess.run(["tar", "-x"], cwd=folder.name, input=archive.stdout, check=True)
     compileall.compile_dir(folder.name, quiet=1)
     return folder
 
 
-def release_folder():
+def release_folder(commit=RELEASE):
     """Return a folder in which `python -c` and `python -m` import the release. Skip the test if git lacks it."""
-    return Path(_unpack().name)
+    return Path(_unpack(commit).name)

@@ -10,9 +10,12 @@ import pytest
 import yaml
 
 from kubedev.api.parsing.limits import MAX_YAML_BYTES
+from kubedev.scheduler.plugins.volumes.volume_binding import SELECTED_NODE
 from tests.bench import dump
 from tests.bench.release import LABEL, release_folder
+from tests.support import why_world
 from tests.support.measurements import Baseline
+from tests.unit.tools.why.test_volume_waits import CLASSES, claim
 
 PARSE_JSON = "import json, sys; json.loads(open(sys.argv[1], 'rb').read())"
 
@@ -107,3 +110,21 @@ def test_listing_every_waiting_pod(benchmark, measure, tmp_path, nodes):
     assert cost.code == before.code == 1
     label = f"why: list {waiting} waiting pods on {nodes:,} nodes"
     measure(label, cost.seconds, Baseline(LABEL, before.seconds), at_most=1 / 3)
+
+
+@pytest.mark.benchmark(group="why")
+def test_listing_pods_that_wait_for_volumes(benchmark, measure, tmp_path):
+    if benchmark.disabled:
+        pytest.skip("only runs with --benchmark-enable")
+    items = [*CLASSES, *(why_world.node(f"n{number}", cpu="64") for number in range(20))]
+    for number in range(500):
+        volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": f"data-{number}"}}]
+        items.append(why_world.pod(f"db-{number}", spec={"volumes": volumes}))
+        items.append(claim(f"data-{number}", annotations={SELECTED_NODE: f"n{number % 20}"}))
+    items.append(why_world.pod("web"))  # This pod is checked against the others.
+    command = ("-m", "kubedev", "why", why_world.dump(tmp_path, *items))
+    cost = benchmark.pedantic(lambda: min(run_python(*command) for _ in range(3)), rounds=1)
+    before = min(run_python(*command, cwd=release_folder("fb3f4783")) for _ in range(3))
+    assert cost.code == before.code == 0
+    baseline = Baseline("the release fb3f4783, which ignores the room that they hold", before.seconds)
+    measure("why: list 500 pods that wait for volumes on 20 nodes", cost.seconds, baseline, at_most=2)
