@@ -1,0 +1,90 @@
+"""Files that people and tools commonly write are read without a false error or doubt."""
+
+import json
+from itertools import product
+
+import pytest
+import yaml
+
+from kubedev import Cluster
+from kubedev.__main__ import main
+from kubedev.api.manifests import ManifestError, load
+from kubedev.tools.dump.node_files import read_node_file
+from kubedev.tools.dump.sources import DumpError
+from tests.support.why_world import dump, node, pod
+from tests.unit.tools.why.test_leftover_text import JSON_FORMS, as_list, read
+from tests.unit.tools.why.test_shared_uids import changed
+
+
+def assert_all_read(tmp_path, text):
+    cluster = read(tmp_path, text)
+    assert cluster.pods == ("default/a", "default/b", "default/c"), text
+    assert cluster.why()["certain"], text
+    assert [one.name for one in load(text).pods] == ["a", "b", "c"]
+
+
+@pytest.mark.parametrize("write", [json.dumps, yaml.safe_dump])
+@pytest.mark.parametrize("end", ["...", "# done\n... # really\n\n# next", "...\n%YAML 1.2", "%YAML 1.1"])
+def test_closing_dots_and_directives_between_documents(tmp_path, write, end):
+    assert_all_read(tmp_path, f"\n{end}\n---\n".join(write(pod(name)) for name in "abc") + "\n...")
+
+
+def test_dots_between_two_objects_may_stand_for_omitted_text(tmp_path):
+    assert not read(tmp_path, "\n...\n".join(json.dumps(pod(name)) for name in "ab")).why()["certain"]
+
+
+@pytest.mark.parametrize("space", ["", " "])
+def test_joined_files_with_byte_order_marks(tmp_path, space):
+    for forms in product(JSON_FORMS[2:], repeat=3):
+        texts = (form(pod(name)).strip() for form, name in zip(forms, "abc", strict=True))
+        assert_all_read(tmp_path, "".join(f"\ufeff{text}{space}" for text in texts))
+
+
+@pytest.mark.parametrize("form", JSON_FORMS)
+def test_escaped_characters_are_read_as_go_reads_them(form):
+    written = {"pair": "😀", "halves": "\ude00\ud83d😀", "text": "\\ud83d", "both": "\\\ud83d"}
+    (loaded,) = load(form(changed(pod("web"), annotations=written))).pods
+    assert loaded.annotations == written | {"halves": "\ufffd\ufffd😀", "both": "\\\ufffd"}
+
+
+@pytest.mark.parametrize("command", ["why", "place"])
+@pytest.mark.parametrize("wrap", [as_list, lambda one: [one]])
+def test_half_of_a_pair_is_an_invalid_label(tmp_path, capsys, command, wrap):
+    path = tmp_path / "new.json"
+    path.write_text(json.dumps(wrap(pod("web", spec={"nodeSelector": {"team": "\ud83d"}}))), "utf-8")
+    assert main([command, dump(tmp_path, node("n1")), "-f", str(path)]) == 2
+    assert "nodeSelector" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("value", "expected"), [("a", "line 3: key"), ("😀", "already set in map")])
+def test_a_repeated_key_in_an_array_is_rejected(value, expected):
+    with pytest.raises(ManifestError, match=expected):
+        load(f'# pods\n[{{"kind": {json.dumps(value)},\n "kind": "Pod"}}]')
+
+
+@pytest.fixture(scope="module")
+def checkpoint():
+    with Cluster(transport="memory") as cluster:
+        cluster.start_plugin("nvidia.com/gpu", devices=2)
+        cluster.apply("one-gpu")
+        return cluster.checkpoint().strip()
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ("[root@n1 ~]# cat file\n", "[root@n1 ~]# echo ${HOSTNAME}\n"),
+        ("$ sudo cat file\r\n[sudo] password for ops: \r\n", "\r\n$\r\n"),
+        ("# cat file\n", "# "),
+        ("", "\x1b[32mops@n1\x1b[0m:~$ "),
+    ],
+)
+def test_a_checkpoint_with_prompts(checkpoint, before, after):
+    def read_pasted(text):
+        return read_node_file(f"{before}{text}{after}".encode(), "saved")
+
+    assert read_pasted(checkpoint) == read_node_file(checkpoint.encode(), "saved")
+    assert read_pasted(checkpoint.replace("main", "side")).problem
+    for damaged in (checkpoint[:-1], checkpoint + "7}", checkpoint * 2):
+        with pytest.raises(DumpError):
+            read_pasted(damaged)
