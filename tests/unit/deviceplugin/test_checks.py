@@ -479,3 +479,10 @@ def test_device_ids_must_survive_a_restart() -> None:
     assert problems(after(*DEVICES[:2])) == {"same-ids": "warning"}
     assert problems(after(Device("x"), Device("y"))) == {"same-ids": "broken"}
     assert problems(after()) == {}, "some plugins send an empty list first or last"
+
+
+def test_the_rule_for_resource_names_has_each_part_of_the_kubelets():
+    (check,) = (one for one in CHECKS if one.key == "resource-name")
+    longest_domain = 253 - len("requests.")
+    for part in ("lowercase", str(longest_domain), "requests.", "kubernetes.io", "63", "underscores"):
+        assert part in check.asks
