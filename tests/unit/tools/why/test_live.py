@@ -13,7 +13,8 @@ from kubedev.tools.dump.kinds import DRA_RESOURCES, DUMP_COMMAND, KINDS
 from kubedev.tools.why import command
 from tests.conftest import ROOT
 from tests.support.system import needs_unix_shell
-from tests.support.why_world import node, pod
+from tests.support.why_world import dump, node, pod
+from tests.unit.tools.why.test_shared_uids import stored
 
 pytestmark = needs_unix_shell
 
@@ -251,3 +252,19 @@ def test_a_workload_is_fetched_when_it_is_named(kubectl, why, arguments):
     job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": {"suspend": True}}
     kubectl.serve("get jobs.batch", job)
     assert why(*arguments)["workload"]["blocked_by"] == "suspension"
+
+
+@pytest.mark.parametrize("name", [[], ["trainer"], ["job/trainer"]])
+def test_only_a_file_is_suspected_of_being_partial(kubectl, tmp_path, capsys, name):
+    owner = {
+        "apiVersion": "apps/v1",
+        "kind": "StatefulSet",
+        "metadata": {"name": "db"},
+        "status": {"replicas": 1},
+    }
+    objects = stored(pod("web", "worker")), stored(owner, namespace="team")
+    kubectl.serve("get pods", *objects)
+    for source, is_suspected in ((dump(tmp_path, node("worker"), *objects), True), ("--live", False)):
+        status = main(["why", source, *name, "-A", "--strict"])
+        assert status == (2 if name or is_suspected else 0)
+        assert ("without a selector" in " ".join("".join(capsys.readouterr()).split())) is is_suspected
