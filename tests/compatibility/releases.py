@@ -21,6 +21,7 @@ COMMITS = (
     "dbeaa849",  # 0.5.17
     "4a58f164",  # 0.5.18
     "fb3f4783",  # 0.5.19
+    "7c866f87",  # 0.5.20
 )
 """The releases that are recorded in full, oldest first. `freeze` prints the line for a new one.
 
