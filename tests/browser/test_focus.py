@@ -73,15 +73,17 @@ def test_the_live_diagram(lab):
     panel.press(ui_text("live.button.add-pod"))
     panel.press(ui_text("form.paste.press"))
     expect(panel.pods).to_have_count(3)
+    expect(panel.notice).to_be_visible()  # Until this answer, Shift+Enter doesn't run the cell.
     assert_shift_enter_works(lab)
     panel.svg.locator("[data-k='control/delete/trainer'] button").click()
     expect(panel.pods).to_have_count(2)
+    expect(panel.notice).to_be_visible()
     assert_shift_enter_works(lab)
     panel.press(ui_text("live.button.add-pod"))
     panel.root.locator("textarea").press("Shift+Enter")  # Here, the key applies the manifest.
     expect(panel.pods).to_have_count(3)
-    assert_shift_enter_works(lab)
     expect(panel.notice).to_contain_text("trainer")
+    assert_shift_enter_works(lab)
     panel.notice.get_by_label(WORDS["close"]).click()
     assert_shift_enter_works(lab)
 
@@ -126,6 +128,7 @@ def test_enter_works_in_the_live_diagrams_forms(lab):
     panel.root.locator("input[name=devices]").fill("3")
     keyboard.press("Enter")
     expect(panel.devices).to_have_count(3)
+    expect(panel.notice).to_be_visible()
     assert_shift_enter_works(lab)
 
     panel.press(ui_text("live.button.add-pod"))

@@ -11,7 +11,8 @@ from tests.browser.test_classroom import write_lab
 
 LIVE = """%load_ext kubedev
 from kubedev import Cluster
-Cluster(transport="memory").show()"""
+live = Cluster(transport="memory").show()
+live"""
 OWN = """from kubedev.lab.run.panel_forms import build_forms
 from kubedev.views.controls import Button, Control, Entry, make_action
 from kubedev.views.picture import Picture
@@ -27,6 +28,14 @@ stage"""
 EXECUTE = """async (code) => {
   await window.jupyterapp.shell.currentWidget.sessionContext.session.kernel.requestExecute({ code }).done;
 }"""
+# Record the notebook's commands instead of running them.
+CATCH_COMMANDS = """() => {
+  const { commands } = window.jupyterapp, { execute } = Object.getPrototypeOf(commands);
+  window.caught = [];
+  commands.execute = async (id, given) =>
+    /^notebook:(?!enter-)|^docmanager:save/.test(id) ? caught.push(id) : execute.call(commands, id, given);
+}"""
+RUN = "notebook:run-cell-and-select-next"
 KEYS = "xaM"  # As shortcuts, these cut a cell, add one, and merge two.
 
 
@@ -109,3 +118,77 @@ def test_typing_goes_on_in_an_entry(lab):
     output.get_by_text("That name is taken.").click()
     keyboard.type(KEYS)
     expect(field).to_have_value(f"vision{KEYS}")
+
+
+@pytest.fixture
+def commands_from(lab):
+    def press(*keys):
+        for key in (*keys, "Control+s"):  # Saving always works, so it marks the end.
+            lab.page.keyboard.press(key)
+            lab.settle()
+        lab.page.wait_for_function("caught.includes('docmanager:save')")
+        return [one for one in lab.page.evaluate("caught.splice(0)") if one != "docmanager:save"]
+
+    lab.page.evaluate(CATCH_COMMANDS)
+    yield press
+    lab.page.evaluate("delete window.jupyterapp.commands.execute")
+
+
+def open_manifest(lab, text):
+    lab.output(0).get_by_role("button", name="Add pod").click()
+    field = lab.output(0).locator("textarea")
+    retype(field, text)
+    return field
+
+
+def test_letters_are_only_shortcuts_once_the_focus_has_left_the_diagram(lab, commands_from):
+    for selector in ("svg button", "summary", ".kd-theatre"):
+        lab.output(0).locator(selector).first.focus()
+        assert commands_from(*KEYS) == []
+    for _ in range(10):
+        if not lab.page.locator(".jp-Cell:focus").count():
+            lab.page.keyboard.press("Shift+Tab")
+    assert commands_from("x") == ["notebook:cut-cell"]
+    for cell in (0, 1):
+        lab.output(0).locator(".kd-title").first.click()
+        lab.page.locator(f"cell={cell}").locator(".jp-InputPrompt").click()
+        assert commands_from("x") == ["notebook:cut-cell"]
+
+
+def test_shift_enter_keeps_a_draft_until_its_form_is_answered_and_closed(lab, commands_from):
+    field = open_manifest(lab, "not: [yaml")
+    for selector in ("form select", "form .kd-close", "svg button", ".kd-theatre"):
+        lab.output(0).locator(selector).first.focus()
+        assert commands_from("Shift+Enter") == []
+        expect(field).to_be_visible()
+    lab.page.evaluate(EXECUTE, "import threading; gate = threading.Event(); live._enqueue(gate.wait, 120)")
+    field.focus()
+    assert commands_from("Tab", "Space", "Space", *KEYS, "Shift+Enter") == []
+    expect(field).to_be_hidden()
+    lab.page.evaluate(EXECUTE, "gate.set()")
+    expect(field).to_be_focused()
+    expect(field).to_have_value("not: [yaml")
+    assert commands_from("Escape", "Shift+Enter") == [RUN]
+
+
+def test_shift_enter_runs_the_cell_after_an_action_with_no_visible_result(lab, commands_from):
+    lab.output(1).get_by_role("button", name="Paste").click()
+    lab.output(1).locator("form .primary").click()
+    assert any(commands_from("Shift+Enter") == [RUN] for _ in range(100))
+
+
+def test_undo_brings_back_a_draft_after_several_samples(lab):
+    field, keyboard = open_manifest(lab, "kind: Pod\n# mine"), lab.page.keyboard
+    for key in ("Shift+Tab", "ArrowDown", "Tab", "Shift+Tab", "ArrowDown", "ArrowDown", "Tab"):
+        keyboard.press(key)
+    sample = field.input_value()
+    assert "# mine" not in sample
+    keyboard.press("Control+z")
+    expect(field).to_have_value("kind: Pod\n# mine")
+    keyboard.press("Control+Shift+z")
+    expect(field).to_have_value(sample)
+    for key in ["x"] + ["Control+z"] * 100 + ["Control+y"] * 100:
+        keyboard.press(key)
+    expect(field).to_have_value(f"x{sample}")
+    expect(field).to_be_focused()
+    keyboard.press("Escape")

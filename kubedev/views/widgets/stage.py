@@ -293,6 +293,8 @@ class Stage(SharedAssetsWidget):
             )
             with self._lock:
                 self.put(len(self._frames), (), graph=drawn)
+        if "awaits" in content:
+            self._answer_form(str(content["awaits"]))
         if "act" in content and self._on_action is not None:
             with self._lock:  # Don't let a frame arrive between finding the index and acting on it.
                 self._on_action(content["act"], self._frame_index(content), str(content.get("control", "")))
@@ -300,6 +302,11 @@ class Stage(SharedAssetsWidget):
             self._at = self._frame_index(content)
             if self._on_seek is not None:
                 self._on_seek(self._at)
+
+    def _answer_form(self, control: str) -> None:
+        """Tell the page that the action from this control's form is done."""
+        with self._lock:
+            self.put(len(self._frames), (), answered=control)
 
     def _frame_index(self, content: Mapping[str, Any]) -> int:
         """Return the index of the frame that a message from the page refers to.
@@ -353,7 +360,7 @@ def _serialize(update: Mapping[str, Any]) -> bytes | str:
 
 
 _MAX_UNCOMPRESSED_CHARS = 8_000
-_ONE_TIME_FIELDS = {"at", "begin", "graph", "resume"}
+_ONE_TIME_FIELDS = {"answered", "at", "begin", "graph", "resume"}
 
 
 def _ticks(frames: Sequence[Frame]) -> list[list[str]]:
