@@ -88,3 +88,19 @@ def test_a_checkpoint_with_prompts(checkpoint, before, after):
     for damaged in (checkpoint[:-1], checkpoint + "7}", checkpoint * 2):
         with pytest.raises(DumpError):
             read_pasted(damaged)
+
+
+@pytest.mark.parametrize(
+    "around", [b"/ # ", b"n1 {~} > cat file\r\n", b"\n```\n", b"caf\xe9> ", b"Welcome to the node.\n" * 20]
+)
+def test_the_user_is_told_to_remove_other_text_around_a_checkpoint(checkpoint, around):
+    for text in (checkpoint, json.dumps(json.loads(checkpoint), indent=2, sort_keys=True)):
+        with pytest.raises(DumpError, match="Remove"):
+            read_node_file(around + text.encode() + around, "saved")
+
+
+def test_a_truncated_checkpoint_or_a_dump_isnt_blamed_on_other_text(checkpoint):
+    with pytest.raises(DumpError, match="truncated"):
+        read_node_file(f"/ # {checkpoint[:-9]}/ # ".encode(), "saved")
+    nodes = "apiVersion: v1\nkind: Node\n---\n" * 10
+    assert read_node_file(f"{nodes}{checkpoint}".encode(), "saved") is None
