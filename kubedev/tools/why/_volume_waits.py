@@ -7,6 +7,8 @@ from kubedev.scheduler.plugins.volumes.csi_translation import plugin_named
 from kubedev.scheduler.plugins.volumes.pod_claims import pod_claims
 from kubedev.scheduler.plugins.volumes.volume_binding import SELECTED_NODE
 from kubedev.tools.dump.dump import Dump
+from kubedev.tools.dump.missing_kinds import Inventory
+from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.remedies.safety import kubectl_command
 from kubedev.tools.why.wording import abbreviate
 
@@ -18,6 +20,15 @@ def find_selected_node(dump: Dump, pod: Pod) -> str:
         if claim and not claim.volume_name and SELECTED_NODE in claim.annotations:
             return str(claim.annotations[SELECTED_NODE])
     return ""
+
+
+def has_unlisted_claims(dump: Dump, view: SchedulerView, pod: Pod) -> bool:
+    """Return whether the pod uses a PersistentVolumeClaim, but the input leaves out that kind."""
+    if not any(pod_claims(pod)):
+        return False
+    if view.kubectl_results:
+        return Inventory(dump, view.kubectl_results).lacks("PersistentVolumeClaim", pod.namespace)
+    return dump._omits_volume_claims
 
 
 def describe_volume_waits(dump: Dump, pods: Iterable[Pod]) -> Iterator[str]:

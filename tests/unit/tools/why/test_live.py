@@ -268,3 +268,14 @@ def test_only_a_file_is_suspected_of_being_partial(kubectl, tmp_path, capsys, na
         status = main(["why", source, *name, "-A", "--strict"])
         assert status == (2 if name or is_suspected else 0)
         assert ("without a selector" in " ".join("".join(capsys.readouterr()).split())) is is_suspected
+
+
+@pytest.mark.parametrize("is_listed", [True, False])
+def test_only_a_complete_list_shows_that_a_claim_or_a_template_is_missing(kubectl, why, is_listed):
+    devices = {"resourceClaims": [{"name": "gpu", "resourceClaimTemplateName": "one-card"}]}
+    kubectl.serve("get pods", pod("web", spec=devices), pod("db", spec=MOUNTS))
+    if not is_listed:
+        kubectl.fail("get", FORBIDDEN)
+    notes = why("web")["notes"]
+    assert ["missing" in note for note in notes if "default/one-card" in note] == [is_listed]
+    assert any("default/db" in note for note in notes) is not is_listed
