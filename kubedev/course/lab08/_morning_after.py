@@ -132,7 +132,7 @@ spec:
             ),
             Goal("Both pods would survive a kubelet restart.", _pods_survive_a_restart),
             Goal(
-                "Everything that they depend on runs in the cluster, not by hand.",
+                "Everything that they depend on is running, and is managed by the cluster.",
                 lambda cluster: _plugin_is_a_pod(cluster) and not relies_on_a_manual_plugin(cluster),
             ),
         ],
