@@ -1,14 +1,18 @@
 """The slide after a repair exercise shows its faulty manifest, and doesn't give the fix away."""
 
 import re
+import subprocess
 
 import nbformat
 import pytest
 
+from kubedev.tools import notebooks
 from kubedev.tools.notebooks import find, packaged_labs_dir, read_notebook
 from kubedev.tools.slides import _additions
+from kubedev.tools.slides.command import _read_lab
 from kubedev.tools.slides.sections import split_sections
 from kubedev.tools.slides.talk import plan_talk
+from tests.support.system import needs_git
 from tests.unit.tools.test_talk import code
 
 # Instructors' copies have these titles. If a lab's tags change, those copies show their fix, so don't update this list.
@@ -90,3 +94,21 @@ def test_a_solved_copy_beside_the_lab_isnt_taken_for_the_original(tmp_path, monk
         nbformat.write(notebook, tmp_path / f"{name}.ipynb")
     monkeypatch.setattr(_additions, "packaged_labs_dir", lambda: tmp_path)
     assert "cpu: 4" in "".join(lines_of(plan(notebook)[0]))
+
+
+@needs_git
+def test_mine_shows_the_committed_manifest_of_a_lab_that_was_solved_in_a_clone(tmp_path, monkeypatch):
+    notebook, cell = read_lab("06")
+    lab = tmp_path / "labs" / "06-numa-merge.ipynb"
+    lab.parent.mkdir()
+    nbformat.write(notebook, lab)
+    settings = ["-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"]
+    for arguments in (["init", "-q"], ["add", "labs"], ["commit", "-qm", "Add the lab"]):
+        subprocess.run(["git", "-C", tmp_path, *settings, *arguments], check=True)
+    cell.source = cell.source.replace("cpu: 4", "cpu: 9")
+    nbformat.write(notebook, lab)
+    monkeypatch.setattr(notebooks, "_PACKAGE", tmp_path / "kubedev")
+    slide, (warning,) = plan(_read_lab(lab, mine=True))
+    assert "cpu: 4" in "".join(lines_of(slide))
+    assert "cpu: 9" not in "".join(lines_of(slide))
+    assert cell.id in warning
