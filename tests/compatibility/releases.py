@@ -22,6 +22,7 @@ COMMITS = (
     "4a58f164",  # 0.5.18
     "fb3f4783",  # 0.5.19
     "7c866f87",  # 0.5.20
+    "96108880",  # 0.5.21
 )
 """The releases that are recorded in full, oldest first. `freeze` prints the line for a new one.
 
