@@ -77,7 +77,6 @@ def assert_keeps_its_keys(lab, control):
     lab.settle()
     assert cells(lab) == before
     expect(control).to_be_focused()
-    assert_shift_enter_works(lab)
 
 
 def test_the_list_of_samples_keeps_its_keys(lab):
@@ -89,8 +88,13 @@ def test_the_list_of_samples_keeps_its_keys(lab):
     lab.page.keyboard.press("ArrowDown")
     assert samples.evaluate("(list) => list.selectedIndex") == 1
     assert_keeps_its_keys(lab, samples)
+    runs = lab.page.evaluate("window.runs")
+    lab.page.keyboard.press("Shift+Enter")
+    lab.settle()
     lab.page.keyboard.press("Escape")
     expect(samples).to_be_hidden()
+    assert lab.page.evaluate("window.runs") == runs  # Running the cell would have discarded the draft.
+    assert_shift_enter_works(lab)
 
 
 @pytest.mark.parametrize(
@@ -106,6 +110,7 @@ def test_a_control_keeps_its_keys_except_for_escape(lab, cell, role):
     assert control.evaluate(value) != before
     lab.page.keyboard.press("End")
     assert_keeps_its_keys(lab, control)
+    assert_shift_enter_works(lab)
     lab.page.evaluate("addEventListener('keydown', ({ key }) => (window.passedOn = key), { once: true })")
     lab.page.keyboard.press("Escape")
     assert lab.page.evaluate("window.passedOn") == "Escape"
