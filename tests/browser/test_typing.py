@@ -187,6 +187,11 @@ def test_undo_brings_back_a_draft_after_several_samples(lab):
     expect(field).to_have_value("kind: Pod\n# mine")
     keyboard.press("Control+Shift+z")
     expect(field).to_have_value(sample)
+    keyboard.press("Shift+Tab")  # The keys work on the list of samples too.
+    keyboard.press("Control+z")
+    expect(field).to_have_value("kind: Pod\n# mine")
+    keyboard.press("Control+y")
+    keyboard.press("Tab")
     for key in ["x"] + ["Control+z"] * 100 + ["Control+y"] * 100:
         keyboard.press(key)
     expect(field).to_have_value(f"x{sample}")
