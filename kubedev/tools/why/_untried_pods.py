@@ -27,7 +27,7 @@ def note_untried_pods(dump: Dump, view: SchedulerView, fitting: Sequence[Pod]) -
             recorded_failure(pod) is not None
             or pod.nominated_node_name
             or pod.uid in reserved
-            or find_selected_node(dump, pod)
+            or find_selected_node(view, pod)
             or any((pod.namespace, claim.name) in binding for claim in pod_claims(pod))
         )
         if is_real and view.state.queue.handles(pod.scheduler_name) and not was_tried:

@@ -13,10 +13,10 @@ from kubedev.tools.why.remedies.safety import kubectl_command
 from kubedev.tools.why.wording import abbreviate
 
 
-def find_selected_node(dump: Dump, pod: Pod) -> str:
+def find_selected_node(view: SchedulerView, pod: Pod) -> str:
     """Return the node that the scheduler selected for one of the pod's claims that has no volume yet, or else ""."""
     for used in pod_claims(pod):
-        claim = dump.objects.get("PersistentVolumeClaim", {}).get(f"{pod.namespace}/{used.name}")
+        claim = view.state.listers.storage.claims.get(f"{pod.namespace}/{used.name}")
         if claim and not claim.volume_name and SELECTED_NODE in claim.annotations:
             return str(claim.annotations[SELECTED_NODE])
     return ""
