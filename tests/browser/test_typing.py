@@ -197,3 +197,44 @@ def test_undo_brings_back_a_draft_after_several_samples(lab):
     expect(field).to_have_value(f"x{sample}")
     expect(field).to_be_focused()
     keyboard.press("Escape")
+
+
+SHORTCUTS = [
+    *("ArrowUp", "ArrowDown", "Shift+ArrowDown", "Control+Shift+ArrowDown", "Shift+End"),
+    *("Control+Enter", "Alt+Enter", "Control+z", "Control+Shift+z", "Control+Shift+s", "Control+Shift+Minus"),
+]
+
+
+def test_only_saving_works_while_a_form_is_open_or_waits(lab, commands_from):
+    field = open_manifest(lab, "not: [yaml")
+    for selector in ("form .kd-close", "svg button", "summary", ".kd-theatre"):
+        control = lab.output(0).locator(selector).first
+        control.focus()
+        assert commands_from(*SHORTCUTS) == []
+        expect(control).to_be_focused()
+        expect(field).to_be_visible()
+    lab.page.evaluate(EXECUTE, "import threading; gate = threading.Event(); live._enqueue(gate.wait, 120)")
+    field.press("Shift+Enter")
+    assert commands_from(*SHORTCUTS, "Enter", "Escape") == []
+    lab.page.evaluate(EXECUTE, "gate.set()")
+    expect(field).to_be_focused()
+    assert commands_from("Escape", "Control+Enter") == ["notebook:run-cell"]
+
+
+def test_undo_in_a_form_never_edits_a_cell(lab):
+    editor, keyboard = lab.page.locator("cell=1").locator(".cm-content"), lab.page.keyboard
+    editor.click()
+    keyboard.press("Control+End")
+    keyboard.type("  # mine")
+    lab.output(0).get_by_role("button", name=re.compile("Start.*plugin")).first.click()
+    for name in ("resource", "devices"):
+        field = lab.output(0).locator(f"form [name={name}]")
+        before = field.input_value()
+        retype(field, "12")
+        for _ in range(5):
+            keyboard.press("Control+z")
+        expect(field).to_have_value(before)
+        expect(field).to_be_focused()
+    lab.output(0).locator("form .primary").press("Control+z")
+    expect(editor).to_contain_text("# mine")
+    keyboard.press("Escape")

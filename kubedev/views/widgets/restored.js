@@ -103,15 +103,17 @@ function showPictures(manager, shouldReplace) {
 /**
  * Call `catchUp` whenever the connection comes back, until the kernel restarts. Return a function that stops this.
  * ipywidgets then fetches every widget's state, which may overwrite a newer one, so call `catchUp` again after that.
+ * Call `giveUp` once the kernel has restarted or is gone.
  */
-function onReconnect(manager, catchUp) {
+function onReconnect(manager, catchUp, giveUp) {
   const session = manager?.context?.sessionContext;
   const stop = () => listeners.forEach(([signal, listener]) => signal?.disconnect(listener));
+  const end = () => (stop(), giveUp?.());
   const listeners = [
     [session?.connectionStatusChanged, (_, status) => status === "connected" && catchUp()],
     [session && manager.restored, catchUp],
-    [session?.statusChanged, (_, status) => /restarting|dead/.test(status) && stop()],
-    [session?.kernelChanged, stop],
+    [session?.statusChanged, (_, status) => /restarting|dead/.test(status) && end()],
+    [session?.kernelChanged, end],
   ];
   for (const [signal, listener] of listeners) signal?.connect(listener);
   return stop;
