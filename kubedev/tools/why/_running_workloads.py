@@ -1,15 +1,17 @@
-"""Notice when the result may be wrong because a workload from `-f` is already running."""
+"""Notice when the result may be wrong because a workload from `-f` already has running or nominated pods."""
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 
 from kubedev.api.immutable import replace
 from kubedev.api.matching.pod_affinity_terms import matches_all, parse_affinity_terms
 from kubedev.api.objects import Pod
 from kubedev.api.parsing.custom_workloads import JOBSET, LWS
 from kubedev.api.types.workloads import workload_spec
+from kubedev.scheduler.cache.snapshot import priority_of
 from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.event_handlers import FINISHED_PHASES
+from kubedev.scheduler.preemption.nominator import Nominator
 from kubedev.tools.dump.admit import template_key
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
@@ -24,30 +26,43 @@ NAME_LABELS = {"JobSet": f"{JOBSET}/jobset-name", "LeaderWorkerSet": f"{LWS}/nam
 def warn_about_running_workloads(
     dump: Dump, view: SchedulerView, pods: Iterable[Pod], failures: Mapping[str, Decision]
 ) -> Iterator[str]:
-    """Yield one warning that names the running workloads from `-f`, if they may be in the way of a pod in `failures`.
+    """Yield one warning that names the workloads from `-f` whose existing pods may keep out a pod in `failures`.
 
-    They may be in its way if it fits by itself, either in the cluster as it is or once their running pods are removed.
-    `pods` are all the pods that the user asked about, and `view` is the cluster without them.
+    They may do so if it fits by itself, either in the cluster as it is or without their running and nominated pods.
+    `pods` are the pods that the user asked about, and `view` is the cluster without them.
     """
-    pods = list(pods)
+    if not failures:
+        return
+    pods = [*pods, *dump._applied_pods]
     applied = dump._applied_workloads.keys() | {_applied_as(pod) for pod in pods if _is_new(dump, pod)}
-    if not failures or not applied:
+    if not applied:
         return
     running = [one.pod for info in view.nodes for one in info.pods if _applied_as(one.pod) in applied]
     owners = set(map(workload_of, running))  # `warn_about_double_counting` covers these workloads' own pods.
     left = (failure.pod for failure in failures.values() if workload_of(failure.pod) not in owners)
     # Try one pod for each template. A DaemonSet's pods are all tried, because each has an affinity for its own node.
     samples = {(template_key(pod), id(pod.affinity)): pod for pod in left}.values()
-    if not running or not samples:
+    if not samples:
         return
-    partners = {_template_and_labels(pod): pod for pod in (*pods, *dump._pinned_pods)}
+    # A nomination only keeps out pods of the same or a lower priority.
+    lowest = min(map(priority_of, samples))
+    nominated = {
+        uid: (pod, node)
+        for uid, (pod, node) in view.state.queue.nominator.nominations.items()
+        if _applied_as(pod) in applied and priority_of(pod) >= lowest and view.node(node)
+    }
+    if not running and not nominated:
+        return
+    partners = {_template_and_labels(pod): pod for pod in pods}
     trials = [_without_affinity_for(partners, pod, view) for pod in samples]
-    emptied, _, _ = remove_pods(running)(view, running[0])
+    leaving = {pod.uid: pod for pod in (*running, *_find_victims(view, nominated.values()))}
+    emptied, _, _ = remove_pods(list(leaving.values()))(_without_nominations(view, nominated), trials[0])
     if any(one.decide(pod, preempting=False).node_name for one in (emptied, view) for pod in trials):
-        names = sorted({f"{kind} {namespace}/{name}" for namespace, kind, name in map(_applied_as, running)})
+        existing = running + [pod for pod, _ in nominated.values()]
+        names = sorted({f"{kind} {namespace}/{name}" for namespace, kind, name in map(_applied_as, existing)})
         yield (
-            f"These workloads from -f are already running: {abbreviate(names, 10)}. kubedev counted their existing "
-            "pods in addition to the new ones, so a real update may leave more room for other pods. "
+            f"These workloads from -f are already in the cluster: {abbreviate(names, 10)}. kubedev counted their "
+            "existing pods in addition to the new ones, so a real update may leave more room. "
             "If a workload hasn't changed, leave it out of -f."
         )
 
@@ -74,6 +89,22 @@ def warn_about_missing_replicas(dump: Dump) -> Iterator[str]:
             f"{kind} {namespace}/{name} has several pods, but its manifest doesn't set `replicas`, so kubedev "
             "counted only one new pod. To check them all, set `replicas` in a copy of the manifest."
         )
+
+
+def _find_victims(view: SchedulerView, nominated: Iterable[tuple[Pod, str]]) -> Iterator[Pod]:
+    """Yield the terminating pods that these pods are waiting for. Each one comes with its nominated node."""
+    for pod, node in nominated:
+        for other in view.state.cache.nodes[node].pods:
+            if other.pod.deletion_timestamp is not None and priority_of(other.pod) < priority_of(pod):
+                yield other.pod
+
+
+def _without_nominations(view: SchedulerView, uids: Container[str]) -> SchedulerView:
+    """Return the view without the nominations of the pods that have these UIDs."""
+    queue = view.state.queue
+    others = {uid: one for uid, one in queue.nominator.nominations.items() if uid not in uids}
+    state = replace(view.state, queue=replace(queue, nominator=Nominator(others)))
+    return SchedulerView(state, view.rules, view.kubectl_results)
 
 
 def _without_affinity_for(partners: Mapping[object, Pod], pod: Pod, view: SchedulerView) -> Pod:
