@@ -40,6 +40,9 @@ VERSION = "v1beta1"
 HEALTHY = "Healthy"
 UNHEALTHY = "Unhealthy"
 
+# How long the kubelet waits for the response to GetInfo, in seconds.
+GET_INFO_TIMEOUT = 1.0
+
 Pairs = tuple[tuple[str, str], ...]
 
 

@@ -487,6 +487,9 @@ class UsesWatcher(Plugin):
     def endpoint_for_get_info(self):
         return self.socket
 
+    def before_get_info(self):
+        pass
+
     def services(self):
         info = registration_pb.PluginInfo(
             type=b"DevicePlugin",
@@ -494,14 +497,24 @@ class UsesWatcher(Plugin):
             endpoint=self.endpoint_for_get_info().encode(),
             supported_versions=[self.version.encode()],
         )
+
+        def get_info(*_):
+            self.before_get_info()
+            return info.SerializeToString()
+
         registration = {
-            "GetInfo": grpc.unary_unary_rpc_method_handler(lambda *_: info.SerializeToString()),
+            "GetInfo": grpc.unary_unary_rpc_method_handler(get_info),
             "NotifyRegistrationStatus": grpc.unary_unary_rpc_method_handler(lambda *_: b""),
         }
         return {**super().services(), "pluginregistration.Registration": registration}
 
     def register(self):
         return True
+
+
+class SlowGetInfo(UsesWatcher):
+    def before_get_info(self):
+        time.sleep(5)
 
 
 class UsesWatcherWithFileName(UsesWatcher):

@@ -11,6 +11,7 @@ import sys
 import time
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -19,6 +20,7 @@ import pytest
 
 from kubedev.core import registration
 from kubedev.deviceplugin.checks import CHECKS, Limits, Verdict, run_checks
+from kubedev.tools.check_plugin import fake_kubelet
 from kubedev.tools.check_plugin.directories import temporary_directories
 from kubedev.tools.check_plugin.stages import PluginCheck
 from kubedev.wire.socket_dir import create_private_directory
@@ -253,7 +255,9 @@ def test_a_dead_plugins_connection_errors_are_not_its_answers():
     assert (outcomes["allocate-unknown"], outcomes["allocate-empty"]) == ("warning", "not tested")
 
 
-def test_a_plugin_can_register_through_plugins_registry() -> None:
+def test_a_plugin_can_register_through_plugins_registry(monkeypatch) -> None:
+    patient = partial(fake_kubelet.PluginWatcher, get_info_timeout=PATIENCE)  # for a busy machine
+    monkeypatch.setattr(fake_kubelet, "PluginWatcher", patient)
     verdicts = verdicts_for(fake_plugins.UsesWatcher, directory="registry")
     assert with_outcome(verdicts, "broken") == {}
     assert with_outcome(verdicts, "not tested").keys() == {"health"}
@@ -268,6 +272,20 @@ def test_a_plugin_can_register_through_plugins_registry() -> None:
         "kubelet-renamed",
         "kubelet-silent",
     }
+
+
+def test_a_slow_get_info_fails_however_long_the_timeout_is(monkeypatch) -> None:
+    """https://github.com/kubernetes/kubernetes/issues/127457"""
+
+    def has_outcome(check):  # Don't wait for the kubelet's further attempts.
+        return bool(check.observed.registered or check.observed.watcher_errors)
+
+    monkeypatch.setattr(PluginCheck, "_tried_to_register", has_outcome)
+    limits = replace(QUICK, register=PATIENCE, call=PATIENCE, renamed=0.1)
+    verdict = verdicts_for(fake_plugins.SlowGetInfo, limits, directory="registry")["registers"]
+    assert verdict.outcome == "broken"
+    assert "code = DeadlineExceeded desc = context deadline exceeded" in verdict.seen
+    assert all("GetInfo" in text and " 1 s" in text for text in (verdict.seen, verdict.duty.advice))
 
 
 def test_a_plugin_in_plugins_registry_is_told_to_return_a_full_path() -> None:

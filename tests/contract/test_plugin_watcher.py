@@ -54,7 +54,7 @@ def watch(directory):
     """Start a watcher that gives every plugin the same reply, and return the queue of what it reports."""
     watchers = []
 
-    def start(error=None):
+    def start(error=None, get_info_timeout=PATIENCE):
         seen = SimpleQueue()
 
         def on_plugin(info, reply):
@@ -65,7 +65,7 @@ def watch(directory):
             seen.put(message)
 
         watchers.append(
-            PluginWatcher(str(directory), on_plugin, on_error=on_error, get_info_timeout=PATIENCE)
+            PluginWatcher(str(directory), on_plugin, on_error=on_error, get_info_timeout=get_info_timeout)
         )
         watchers[-1].start()
         return seen
@@ -139,6 +139,15 @@ def test_a_plugin_is_told_when_the_kubelet_cannot_connect(directory, announce, w
 def test_a_damaged_response_is_reported(directory, announce, watch):
     announce(directory / "gpu.sock", b"\x0a\x7f")
     assert "failed to unmarshal" in watch().get(timeout=PATIENCE)
+
+
+def test_get_infos_time_only_starts_once_the_plugin_is_serving(directory, watch, monkeypatch):
+    monkeypatch.setattr(plugin_watcher, "DIAL_TIMEOUT", 0.5)
+    with socket.socket(socket.AF_UNIX) as silent:
+        silent.bind(str(directory / "gpu.sock"))
+        silent.listen()
+        error = watch(get_info_timeout=0.01).get(timeout=PATIENCE)
+    assert error.startswith("RegisterPlugin error -- dial failed at socket")
 
 
 def test_leftover_sockets_do_not_hold_up_a_plugin(directory, announce, watch, monkeypatch):

@@ -28,6 +28,7 @@ from kubedev.deviceplugin.checks.observations import (
     Observations,
     call_error,
 )
+from kubedev.deviceplugin.checks.registration import _explain_watcher_error
 
 __all__ = ["CHECKS", "INVALID_ALLOCATE_LABELS"]
 
@@ -183,9 +184,8 @@ def _rejection(observed: Observations, stage: str) -> str:
     if errors := [attempt.error for attempt in attempts if attempt.stage == stage and attempt.error]:
         return f"the plugin tried to register, but the kubelet returned an error: {errors[-1]}"
     if observed.uses_only_plugin_watcher() and observed.watcher_errors:
-        return (
-            f"the plugin wasn't registered, and the kubelet's last error was: {observed.watcher_errors[-1]}"
-        )
+        error = _explain_watcher_error(observed.watcher_errors[-1])
+        return f"the plugin wasn't registered, and the kubelet's last error was: {error}"
     return ""
 
 

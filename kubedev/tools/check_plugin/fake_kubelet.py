@@ -142,7 +142,6 @@ class FakeKubelet:
                 self._on_plugin_found,
                 lambda info: self._post(SocketRemoved(info.name)),
                 lambda _, message: self._post(WatcherFailed(message)),
-                get_info_timeout=self._timeout,
             )
             self._watcher.start()
 

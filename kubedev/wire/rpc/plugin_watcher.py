@@ -11,17 +11,16 @@ import os
 import threading
 import time
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass
 
-from kubedev.api.messages import VERSION, RegisterRequest, RpcError
+from kubedev.api.messages import GET_INFO_TIMEOUT, VERSION, RegisterRequest, RpcError
 from kubedev.core.registration import DIAL_TIMEOUT, validate_plugin
 from kubedev.wire.proto import pluginregistration_v1_pb2 as pb
 from kubedev.wire.rpc._grpc import grpc
-from kubedev.wire.rpc.client import CHANNEL_OPTIONS, rpc_error
+from kubedev.wire.rpc.client import PluginClient, rpc_error
 from kubedev.wire.rpc.codec import DecodeError
 from kubedev.wire.rpc.go_errors import DEADLINE_EXCEEDED
-from kubedev.wire.rpc.server import grpc_target
 from kubedev.wire.socket_dir import SocketDirectoryError, is_listening, is_socket
 from kubedev.wire.transport import Reply
 
@@ -32,7 +31,6 @@ DEVICE_PLUGIN = "DevicePlugin"
 
 # All times are in seconds. Apart from the polling interval, they match a real kubelet's.
 POLL_INTERVAL = 0.1
-GET_INFO_TIMEOUT = 1.0
 NOTIFY_TIMEOUT = 5.0
 FIRST_BACKOFF = 0.5
 MAX_BACKOFF = 122.0
@@ -103,7 +101,7 @@ class PluginWatcher:
         self._on_plugin, self._on_removed, self._on_error = on_plugin, on_removed, on_error
         self._get_info_timeout = get_info_timeout
         self._sockets: dict[str, _Socket] = {}
-        self._channels: set[grpc.Channel] = set()
+        self._clients: set[PluginClient] = set()
         self._condition = threading.Condition()
         self._stopped = False
         self._created_directory = False
@@ -129,10 +127,10 @@ class PluginWatcher:
         """Stop watching and cancel the handshakes in progress. The plugins' sockets stay where they are."""
         with self._condition:
             self._stopped = True
-            channels = list(self._channels)
+            clients = list(self._clients)
             self._condition.notify_all()
-        for channel in channels:
-            channel.close()
+        for client in clients:
+            client.close()
         if self._thread is not None:
             self._thread.join()
         # A callback may still be busy with a plugin that hangs, so this wait has a limit.
@@ -177,23 +175,26 @@ class PluginWatcher:
                 thread.start()
                 self._handshakes.append(thread)
             elif now > socket.next_attempt_at + DIAL_TIMEOUT:
-                cause = f"failed to dial socket {path}, err: {DEADLINE_EXCEEDED}"
-                self._fail(path, socket, f"{_ERROR_PREFIX}dial failed at socket {path}, err: {cause}")
+                self._fail(path, socket, _dial_error(path))
 
     def _register(self, path: str, socket: _Socket) -> None:
-        with grpc.insecure_channel(grpc_target(path), options=CHANNEL_OPTIONS) as channel:
+        with closing(PluginClient(path)) as client:
             with self._condition:
-                self._channels.add(channel)
+                self._clients.add(client)
             try:
-                if not self._stopped and (error := self._handshake(channel, path, socket)):
+                if not self._stopped and (error := self._handshake(client, path, socket)):
                     self._fail(path, socket, error)
             finally:
                 socket.busy = False
                 with self._condition:
-                    self._channels.discard(channel)
+                    self._clients.discard(client)
 
-    def _handshake(self, channel: grpc.Channel, path: str, socket: _Socket) -> str | None:
+    def _handshake(self, client: PluginClient, path: str, socket: _Socket) -> str | None:
         """Register one plugin, and return an error message or None. Go: `GenerateRegisterPluginFunc`."""
+        # A socket can listen before its gRPC server runs, and GetInfo's time only starts once that server answers.
+        if isinstance(client.dial(DIAL_TIMEOUT), RpcError):
+            return _dial_error(path)
+        channel = client._channel
         info = _get_info(channel, path, self._get_info_timeout)
         if isinstance(info, RpcError):
             return f"{_ERROR_PREFIX}failed to get plugin info using RPC GetInfo at socket {path}, err: {info}"
@@ -251,6 +252,11 @@ def _find_sockets(directory: str) -> dict[str, tuple[int, int]]:
                     # File systems reuse inode numbers immediately, so the inode alone isn't enough.
                     identities[path] = (status.st_ino, status.st_mtime_ns)
     return identities
+
+
+def _dial_error(path: str) -> str:
+    cause = f"failed to dial socket {path}, err: {DEADLINE_EXCEEDED}"
+    return f"{_ERROR_PREFIX}dial failed at socket {path}, err: {cause}"
 
 
 def _get_info(channel: grpc.Channel, path: str, timeout: float) -> PluginInfo | RpcError:

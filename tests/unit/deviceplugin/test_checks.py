@@ -112,6 +112,16 @@ def test_a_plugin_that_does_nothing_only_fails_to_register() -> None:
     assert problems(Observations(GPU)) == {"registers": "broken"}
 
 
+@pytest.mark.parametrize(("code", "is_slow"), [("DeadlineExceeded", True), ("Unimplemented", False)])
+def test_the_limit_is_named_if_an_earlier_get_info_timed_out(code, is_slow) -> None:
+    error = f"failed to get plugin info using RPC GetInfo at socket a.sock, err: {RpcError(code, 'no')}"
+    verdicts = run_checks(CHECKS, replace(observed(), watcher_errors=(error,)))
+    (verdict,) = (one for one in verdicts if one.duty.key == "plugin-watcher")
+    assert error in verdict.seen
+    assert (" 1 s" in verdict.seen) == is_slow
+    assert " 1 s" in verdict.duty.advice
+
+
 def test_the_checks_work_over_the_memory_transport() -> None:
     transport = MemoryTransport("/plugins")
     plugin = MemoryPlugin(Plugin(GPU, DEVICES), transport)
