@@ -1,6 +1,7 @@
 """Files that people and tools commonly write are read without a false error or doubt."""
 
 import json
+import re
 from itertools import product
 
 import pytest
@@ -104,3 +105,39 @@ def test_a_truncated_checkpoint_or_a_dump_isnt_blamed_on_other_text(checkpoint):
         read_node_file(f"/ # {checkpoint[:-9]}/ # ".encode(), "saved")
     nodes = "apiVersion: v1\nkind: Node\n---\n" * 10
     assert read_node_file(f"{nodes}{checkpoint}".encode(), "saved") is None
+
+
+def logs(checkpoint):
+    container = "container main of pod default/web"
+    return f"==== START logs for {container} ====\n{checkpoint}\n==== END logs for {container} ====\n"
+
+
+DUMP_FORMS = {
+    "json": lambda items: json.dumps(items, indent=4) + "\n",
+    "yaml": yaml.safe_dump,
+    "colored json": lambda items: re.sub(r'("\w+"):', "\x1b[34m\\1\x1b[0m:", json.dumps(items)) + "\n",
+    "colored yaml": lambda items: re.sub(r"(\w+):", "\x1b[36m\\1\x1b[0m:", yaml.safe_dump(items)),
+    "flow style": lambda items: yaml.safe_dump(items, default_flow_style=True, width=10**6),
+    "single quotes": lambda items: yaml.safe_dump(items, default_style="'"),
+    "carriage returns": lambda items: yaml.safe_dump(items).replace("\n", "\r"),
+}
+
+
+@pytest.mark.parametrize("form", DUMP_FORMS)
+def test_a_dump_whose_logs_hold_a_checkpoint_is_a_dump(tmp_path, checkpoint, form):
+    text = DUMP_FORMS[form](as_list(pod("web"), pod("trainer"))) + logs(checkpoint)
+    assert set(read(tmp_path, text).pods) == {"default/web", "default/trainer"}
+
+
+def test_cut_off_checkpoints_dont_hide_a_whole_one_and_are_only_decoded_once(checkpoint, monkeypatch):
+    lengths, decode = [], json.JSONDecoder.raw_decode
+
+    def measuring(decoder, text, idx=0):
+        lengths.append(len(text))  # An error can cost a pass over this much text.
+        return decode(decoder, text, idx)
+
+    monkeypatch.setattr(json.JSONDecoder, "raw_decode", measuring)
+    text = "ops@kind:/var/log> cat saved\n" * 10 + f"read {checkpoint[:80]}...\n" * 200 + checkpoint
+    with pytest.raises(DumpError, match="Remove"):
+        read_node_file(text.encode(), "saved")
+    assert sum(lengths) < 5 * len(text)
