@@ -123,7 +123,8 @@ class NodeActions(Branches):
         """Restart a node's kubelet, or reboot the whole machine.
 
         Args:
-            node: The node's name. The default is the first node.
+            node: The node's name. Without a name, the first kubelet restarts even if its node was deleted, which
+                brings that node back.
             reboot: Whether to reboot the machine, which also stops its containers.
             checkpoint: Text that replaces the kubelet's checkpoint file before the kubelet starts again. An empty
                 string deletes the file, and None leaves it as it is.
@@ -131,7 +132,6 @@ class NodeActions(Branches):
         Raises:
             ValueError: If the node doesn't exist.
         """
-        # The default is the first kubelet even if its node was deleted, so that it registers the node again.
         node = node or next(iter(self.state.kubelets), "")
         self.do(e.KubeletStopped(resolve_kubelet_name(self.state, node), reboot, checkpoint=checkpoint))
 
