@@ -23,6 +23,7 @@ COMMITS = (
     "fb3f4783",  # 0.5.19
     "7c866f87",  # 0.5.20
     "96108880",  # 0.5.21
+    "cf6f7c86",  # 0.5.22
 )
 """The releases that are recorded in full, oldest first. `freeze` prints the line for a new one.
 
