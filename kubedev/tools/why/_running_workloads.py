@@ -1,7 +1,8 @@
 """Notice when the result may be wrong because a workload from `-f` already has running or nominated pods."""
 
 from collections import Counter
-from collections.abc import Container, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from functools import reduce
 
 from kubedev.api.immutable import replace
 from kubedev.api.matching.pod_affinity_terms import matches_all, parse_affinity_terms
@@ -11,10 +12,10 @@ from kubedev.api.types.workloads import workload_spec
 from kubedev.scheduler.cache.snapshot import priority_of
 from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.event_handlers import FINISHED_PHASES
-from kubedev.scheduler.preemption.nominator import Nominator
 from kubedev.tools.dump.admit import template_key
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
+from kubedev.tools.why._nominations import drop_nomination, find_terminating_victims
 from kubedev.tools.why.new_pods import _is_new, workload_of
 from kubedev.tools.why.remedies.change import remove_pods
 from kubedev.tools.why.wording import abbreviate
@@ -28,7 +29,7 @@ def warn_about_running_workloads(
 ) -> Iterator[str]:
     """Yield one warning that names the workloads from `-f` whose existing pods may keep out a pod in `failures`.
 
-    They may do so if it fits by itself, either in the cluster as it is or without their running and nominated pods.
+    That is the case if the pod fits by itself, either in the cluster as it is or once those existing pods are removed.
     `pods` are the pods that the user asked about, and `view` is the cluster without them.
     """
     if not failures:
@@ -46,20 +47,21 @@ def warn_about_running_workloads(
         return
     # A nomination only keeps out pods of the same or a lower priority.
     lowest = min(map(priority_of, samples))
-    nominated = {
-        uid: (pod, node)
-        for uid, (pod, node) in view.state.queue.nominator.nominations.items()
+    nominated = [
+        pod
+        for pod, node in view.state.queue.nominator.nominations.values()
         if _applied_as(pod) in applied and priority_of(pod) >= lowest and view.node(node)
-    }
+    ]
     if not running and not nominated:
         return
     partners = {_template_and_labels(pod): pod for pod in pods}
     trials = [_without_affinity_for(partners, pod, view) for pod in samples]
-    leaving = {pod.uid: pod for pod in (*running, *_find_victims(view, nominated.values()))}
-    emptied, _, _ = remove_pods(list(leaving.values()))(_without_nominations(view, nominated), trials[0])
+    victims = [one for pod in nominated for one in find_terminating_victims(view, pod)]
+    leaving = list({pod.uid: pod for pod in running + victims}.values())  # Replicas can share a victim.
+    emptied, _, _ = remove_pods(leaving)(reduce(drop_nomination, nominated, view), trials[0])
     if any(one.decide(pod, preempting=False).node_name for one in (emptied, view) for pod in trials):
-        existing = running + [pod for pod, _ in nominated.values()]
-        names = sorted({f"{kind} {namespace}/{name}" for namespace, kind, name in map(_applied_as, existing)})
+        workloads = map(_applied_as, running + nominated)
+        names = sorted({f"{kind} {namespace}/{name}" for namespace, kind, name in workloads})
         yield (
             f"These workloads from -f are already in the cluster: {abbreviate(names, 10)}. kubedev counted their "
             "existing pods in addition to the new ones, so a real update may leave more room. "
@@ -89,22 +91,6 @@ def warn_about_missing_replicas(dump: Dump) -> Iterator[str]:
             f"{kind} {namespace}/{name} has several pods, but its manifest doesn't set `replicas`, so kubedev "
             "counted only one new pod. To check them all, set `replicas` in a copy of the manifest."
         )
-
-
-def _find_victims(view: SchedulerView, nominated: Iterable[tuple[Pod, str]]) -> Iterator[Pod]:
-    """Yield the terminating pods that these pods are waiting for. Each one comes with its nominated node."""
-    for pod, node in nominated:
-        for other in view.state.cache.nodes[node].pods:
-            if other.pod.deletion_timestamp is not None and priority_of(other.pod) < priority_of(pod):
-                yield other.pod
-
-
-def _without_nominations(view: SchedulerView, uids: Container[str]) -> SchedulerView:
-    """Return the view without the nominations of the pods that have these UIDs."""
-    queue = view.state.queue
-    others = {uid: one for uid, one in queue.nominator.nominations.items() if uid not in uids}
-    state = replace(view.state, queue=replace(queue, nominator=Nominator(others)))
-    return SchedulerView(state, view.rules, view.kubectl_results)
 
 
 def _without_affinity_for(partners: Mapping[object, Pod], pod: Pod, view: SchedulerView) -> Pod:

@@ -20,6 +20,7 @@ from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why._containers import Blocker, describe_last_exit, find_blocker, how_to_see_events
+from kubedev.tools.why._nominations import find_terminating_victims
 from kubedev.tools.why._other_gpus import (
     GPU_DRIVER,
     describe_free_device_classes,
@@ -291,11 +292,7 @@ def detect_preemption_in_progress(view: SchedulerView, decision: Decision) -> It
     info = view.node(pod.nominated_node_name)
     if info is None or preemption is None:
         return
-    victims = [
-        one.pod
-        for one in info.pods
-        if one.pod.deletion_timestamp is not None and priority_of(one.pod) < priority_of(pod)
-    ]
+    victims = find_terminating_victims(view, pod)
     if not victims:
         return
     if fits_without(view, pod, victims):
