@@ -248,6 +248,11 @@ class TestWithAKernel:
         expect(old.svg.locator("g[data-k='pod/trainer/phase']")).to_have_text("Running")
         old.press(ui_text("path.paste"))
         expect(old.root.locator("textarea")).to_have_value(re.compile("name: trainer"))
+        old.root.locator("textarea").fill("my draft")
+        old.svg.locator("[data-k='control/sample'] select").select_option("two-gpus")
+        old.root.locator("textarea").press("Escape")
+        old.press(ui_text("path.paste"))  # Choosing a sample in the diagram's own list has ended the draft.
+        expect(old.root.locator("textarea")).to_have_value(re.compile("name: web"))
 
 
 def save(lab, file):

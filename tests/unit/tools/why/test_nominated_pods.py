@@ -65,7 +65,9 @@ def test_other_pods_dont_get_the_room_of_nominated_pods(run):
     ids=["too large", "another workload", "another pod's nomination"],
 )
 def test_an_answer_that_its_own_nominations_cant_change_stays_certain(run, command, existing, manifest):
-    assert run(command, [FULL, *existing], manifest)["certain"]
+    report = run(command, [FULL, *existing], manifest)
+    assert report["left"] if command == "place" else not report["pods"][0]["scheduled"]
+    assert report["certain"]
 
 
 def test_a_nomination_with_a_lower_priority_is_in_no_pods_way(run):
