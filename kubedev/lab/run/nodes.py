@@ -123,8 +123,8 @@ class NodeActions(Branches):
         """Restart a node's kubelet, or reboot the whole machine.
 
         Args:
-            node: The node's name. Without a name, the first kubelet restarts even if its node was deleted, which
-                brings that node back.
+            node: The node's name. If you leave it out, the first kubelet restarts even if its node was deleted,
+                which brings that node back.
             reboot: Whether to reboot the machine, which also stops its containers.
             checkpoint: Text that replaces the kubelet's checkpoint file before the kubelet starts again. An empty
                 string deletes the file, and None leaves it as it is.

@@ -191,7 +191,7 @@ class PluginWatcher:
 
     def _handshake(self, client: PluginClient, path: str, socket: _Socket) -> str | None:
         """Register one plugin, and return an error message or None. Go: `GenerateRegisterPluginFunc`."""
-        # A socket can listen before its gRPC server runs, and GetInfo's time only starts once that server answers.
+        # A socket can accept connections before its gRPC server runs, so wait for the server before timing GetInfo.
         if isinstance(client.dial(DIAL_TIMEOUT), RpcError):
             return _dial_error(path)
         channel = client._channel
