@@ -91,6 +91,31 @@ def test_choosing_a_sample_ends_the_draft(lab):
     expect(add_pod(lab, 0)).to_have_value(SAMPLE)
 
 
+def test_the_sample_that_an_edit_started_from_can_be_chosen_again(lab):
+    field, keyboard = add_pod(lab, 0), lab.page.keyboard
+    sample, name = field.input_value(), samples(lab, 0).input_value()
+    keyboard.type("x")
+    expect(samples(lab, 0)).to_have_value("")
+    keyboard.press("Backspace")
+    expect(samples(lab, 0)).to_have_value(name)
+    for key in ("x", "Shift+Tab", "Home"):  # Unlike `select_option`, a key only reports a real change.
+        keyboard.press(key)
+    expect(field).to_have_value(sample)
+
+
+@pytest.mark.parametrize("redo", ["Control+y", "Control+Shift+z"])
+def test_redo_brings_back_a_restored_draft_after_its_form_was_closed(lab, redo):
+    write(lab, 0, "mine")
+    field = add_pod(lab, 1)
+    field.press("Control+z")
+    expect(field).to_have_value(SAMPLE)
+    field.press("Escape")
+    add_pod(lab, 1).press(redo)
+    expect(field).to_have_value("mine")
+    run_again(lab)
+    expect(add_pod(lab, 0)).to_have_value("mine")
+
+
 def test_a_restart_keeps_the_draft_and_ends_the_wait_for_an_answer(lab):
     lab.page.evaluate(EXECUTE, "import threading; live._enqueue(threading.Event().wait, 120)")
     retype(add_pod(lab, 1), "mine")

@@ -221,6 +221,25 @@ def test_only_saving_works_while_a_form_is_open_or_waits(lab, commands_from):
     assert commands_from("Escape", "Control+Enter") == ["notebook:run-cell"]
 
 
+@pytest.mark.parametrize(
+    "selector", [".kd-nav:enabled", "[type=range]", "svg button", "summary", ".kd-theatre"]
+)
+def test_escape_closes_the_form_from_anywhere_in_the_diagram(lab, commands_from, selector):
+    field = open_manifest(lab, "mine")
+    lab.output(0).locator(selector).first.focus()
+    assert commands_from("Escape", "Shift+Enter") == [RUN]
+    expect(field).to_be_hidden()
+
+
+def test_an_input_methods_escape_leaves_the_form_open(lab):
+    field = open_manifest(lab, "mine")
+    for mark in ({"isComposing": True}, {"keyCode": 229}):  # These emulate Chromium and Safari.
+        field.dispatch_event("keydown", {"key": "Escape", **mark})
+        expect(field).to_be_visible()
+    field.press("Escape")
+    expect(field).to_be_hidden()
+
+
 def test_undo_in_a_form_never_edits_a_cell(lab):
     editor, keyboard = lab.page.locator("cell=1").locator(".cm-content"), lab.page.keyboard
     editor.click()
