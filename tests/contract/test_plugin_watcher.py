@@ -2,6 +2,7 @@
 
 import socket
 from queue import SimpleQueue
+from threading import Event
 
 import grpc
 import pytest
@@ -148,6 +149,30 @@ def test_get_infos_time_only_starts_once_the_plugin_is_serving(directory, watch,
         silent.listen()
         error = watch(get_info_timeout=0.01).get(timeout=PATIENCE)
     assert error.startswith("RegisterPlugin error -- dial failed at socket")
+
+
+def test_stopping_cancels_a_handshake_in_progress(directory):
+    asked, canceled = Event(), Event()
+
+    def get_info(_, context):
+        context.add_callback(canceled.set)
+        asked.set()
+        canceled.wait()
+        return b""
+
+    handlers = {"/pluginregistration.Registration/GetInfo": grpc.unary_unary_rpc_method_handler(get_info)}
+    server = SocketServer(str(directory / "gpu.sock"), handlers)
+    watcher = PluginWatcher(str(directory), lambda *_: None, get_info_timeout=10 * PATIENCE)
+    server.start()
+    watcher.start()
+    try:
+        assert asked.wait(PATIENCE)
+        watcher.stop()
+        assert canceled.wait(PATIENCE)
+    finally:
+        canceled.set()
+        watcher.stop()
+        server.stop()
 
 
 def test_leftover_sockets_do_not_hold_up_a_plugin(directory, announce, watch, monkeypatch):
