@@ -24,6 +24,7 @@ COMMITS = (
     "7c866f87",  # 0.5.20
     "96108880",  # 0.5.21
     "cf6f7c86",  # 0.5.22
+    "f38d70b9",  # 0.5.23
 )
 """The releases that are recorded in full, oldest first. `freeze` prints the line for a new one.
 
