@@ -1,4 +1,4 @@
-"""A pod that has preempted others counts once, and `-f` can't be sure that its replacement doesn't fit."""
+"""A nominated pod counts once, and the result is uncertain if a real scheduler might not keep its room."""
 
 import re
 
@@ -46,9 +46,9 @@ def test_the_doubt_also_comes_while_the_victim_is_terminating(run, command):
     assert mentions(report["uncertain"], "default/serve")
 
 
-def new_pod(name, gpus, **metadata):
+def new_pod(name, gpus):
     spec = gpu_pod(name, gpus=gpus)["spec"]
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, **metadata}, "spec": spec}
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}
 
 
 def test_each_of_several_identical_pods_is_recognized(run):
@@ -76,7 +76,16 @@ def test_a_copy_without_its_status_gets_the_same_doubt_with_its_uid(run, command
 def test_an_unedited_export_doesnt_replace_the_nominated_pod(run, command, status):
     existing = [FULL, nominated("second", "8", kind="")]
     export = gpu_pod("second", status=status)
-    assert run(command, existing, new_pod("first", "4"), export)["certain"]
+    report = run(command, existing, new_pod("first", "4"), export)
+    assert "default/first" in report["left"] if command == "place" else not report["pods"][0]["scheduled"]
+    assert report["certain"]
+
+
+def test_a_running_pods_old_nomination_makes_no_difference_to_its_copy(run):
+    running = gpu_pod("trainer", "gpu-1")
+    once_nominated = gpu_pod("trainer", "gpu-1", status={"nominatedNodeName": "gpu-1"})
+    copy = {key: value for key, value in running.items() if key != "status"}
+    assert run("place", [FULL, once_nominated], copy) == run("place", [FULL, running], copy)
 
 
 def test_other_pods_dont_get_the_room_of_nominated_pods(run):
@@ -131,7 +140,8 @@ def test_another_schedulers_nomination_causes_a_doubt_if_it_matters(run, command
     else:
         report = run(command, [FULL, *existing, gpu_pod("trainer", gpus="4")])
     assert mentions(report["uncertain"], "default/gang") != certain
-    assert command == "why" or report["certain"] == certain  # The list also has volcano's own pod.
+    if command != "why":  # Without a name, `why` also reports on volcano's pod, which is always uncertain.
+        assert report["certain"] == certain
 
 
 @each_command
